@@ -15,6 +15,7 @@ system_peers=(
 
 # The programs of this machine come first.
 PATH=$PATH:/usr/sbin:${cache:?}/example/commands:$cache/redis/commands:$cache/shellcheck/commands:$cache/restic-0.14/usr/bin
+PATH=$PATH:$cache/mkfs/commands
 
 # provide_commands NAME PACKAGE=COMMAND …: writes a script to $cache/NAME/commands for each command that this machine lacks.
 provide_commands() {
@@ -69,6 +70,7 @@ provide_system_peers() {
   from_conda caddy caddy || true
   from_conda rclone rclone || true
   from_conda compose docker-compose || true
+  provide_commands mkfs e2fsprogs=mkfs.ext4 xfsprogs=mkfs.xfs btrfs-progs=mkfs.btrfs || true
   provide_restic
   unpack_packages prometheus bookworm "$host_architecture" prometheus || true
   unpack_packages pebble bookworm "$host_architecture" pebble || true

@@ -223,6 +223,13 @@ groups:
         annotations:
           summary: "The backup of {{ $labels.subject }} is overdue. See 'fleetctl alerts'."
 
+      - alert: FleetBackupCheckFailed
+        expr: max by (job, subject) (fleet_alert{name="FleetBackupCheckFailed"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "The backups of {{ $labels.subject }} have failed their check. See 'fleetctl alerts'."
+
       - alert: FleetUnitWaitsForData
         expr: max by (job, subject) (fleet_alert{name="FleetUnitWaitsForData"})
         labels:

@@ -3,6 +3,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Metrics;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;
@@ -48,6 +49,9 @@ public sealed class FleetDaemon : IAsyncDisposable
 
     /// <summary>Null if the configuration has no <c>roster_file</c>.</summary>
     public RosterWatch? Roster => _roster;
+
+    /// <summary>Null unless this machine is the engine, and its view is current.</summary>
+    public RegistrySnapshot? RegistryOfLeader => _server.Task is { IsCompletedSuccessfully: true } up ? up.Result.RegistryOfLeader : null;
 
     /// <summary>Answers what a machine of the roster asks for itself. The answer may outlast the removal of that machine.</summary>
     public Func<HttpContext, Host, Task>? AnswerMachine { get; set; }

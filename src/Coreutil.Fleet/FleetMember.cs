@@ -192,6 +192,7 @@ internal sealed class FleetMember
         {
             Promise = _promise,
             IsExcused = IsExcused,
+            Guard = _dataKeeper?.Guard,
             IsStoreFull = () => Presence.IsStoreFull,
             Instance = readMachine().Instance,
         };
@@ -331,10 +332,11 @@ internal sealed class FleetMember
                 ReadSecret = read,
                 FindGroup = new FreezerGroups(new(ground.Manager, Units, ground.Containers)).FindAsync,
                 UseEngine = engine.Use,
+                ImageVolumes = Images?.Volumes,
             };
         }
 
-        return worker is null ? null : new(worker, new(directory), ListLoaded, _time);
+        return worker is null ? null : new(worker, new(directory), ListLoaded, _time) { Guard = new(worker, directory) };
 
         IEnumerable<(string, IEnumerable<NamedData>)> ListLoaded() =>
             Units.Current.Select(unit => (unit.Key, unit.Value.Data.AsEnumerable()));

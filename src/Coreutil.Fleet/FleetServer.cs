@@ -99,8 +99,8 @@ public sealed class FleetServer : IAsyncDisposable
         var registry = _member.Registry;
 
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
-        _events = new(registry, keys, paths, () => Metrics.Current.LeaderSince > 0, _id, time, log);
-        _hosts = new(registry, keys, paths, () => Metrics.Current.LeaderSince > 0, time);
+        _events = new(registry, keys, paths, IsLeader, _id, time, log);
+        _hosts = new(registry, keys, paths, IsLeader, time);
         _changes = new(registry, keys, paths, time, log) { OnlyLogs = worker is not null };
         var hosts = new MemberHosts(_http, keys, paths);
         if (worker is null)
@@ -131,7 +131,7 @@ public sealed class FleetServer : IAsyncDisposable
         _memberLoops.Add(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel));
         if (!config.DisableEngine)
         {
-            _memberLoops.Add(new AlertLoop(alerts, etcd, () => Metrics.Current.LeaderSince > 0, config.AgentTtl, log).RunAsync);
+            _memberLoops.Add(new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log).RunAsync);
         }
 
         var workloads = new Workloads(manager, _member.Units, _containers);
@@ -287,6 +287,9 @@ public sealed class FleetServer : IAsyncDisposable
         _stopWatches.Dispose();
     }
 
+    /// <inheritdoc cref="FleetDaemon.RegistryOfLeader"/>
+    public RegistrySnapshot? RegistryOfLeader => IsLeader() && _member.Registry.IsLive ? _member.Registry.Snapshot : null;
+
     /// <summary>Returns the state of this machine's units as JSON, with upstream fleet's names. SIGUSR1 prints it.</summary>
     public string DumpState()
     {
@@ -409,4 +412,6 @@ public sealed class FleetServer : IAsyncDisposable
         KeyFile = config.EtcdKeyFile,
         OnUnusableFiles = log.TlsFilesUnusable,
     };
+
+    private bool IsLeader() => Metrics.Current.LeaderSince > 0;
 }

@@ -18,6 +18,9 @@ internal sealed record BackupManifest(int Format, DateTimeOffset Time, string Ma
     /// <summary>Null before release 0.4.0.</summary>
     public Protection? Protection { get; init; }
 
+    /// <summary>The options of an ingress, which may have been on another member. Null without one, and before release 0.6.0.</summary>
+    public string? Ingress { get; init; }
+
     /// <exception cref="BackupException">The file is damaged, or has the format of a later release.</exception>
     public static BackupManifest Read(string backup)
     {

@@ -5,6 +5,10 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server.Startup;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Cluster.Backups;
 
@@ -14,6 +18,9 @@ public sealed record BackupResult(string Location, string[] Deleted, string[] Mi
 {
     /// <summary>The ID that restic has given to the backup, or null.</summary>
     public string? Snapshot { get; init; }
+
+    /// <summary>The ID of the cluster in that snapshot.</summary>
+    public string? Cluster { get; init; }
 
     /// <summary>Why the backup has not left the machine although it should, or null.</summary>
     public string? UploadError { get; init; }
@@ -26,6 +33,12 @@ public sealed record BackupResult(string Location, string[] Deleted, string[] Mi
 public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider time)
 {
     public const string SetupDirectory = "/var/backups/coreutil";
+
+    /// <summary>Has the last backup that a change has caused, apart from the daily ones, so that it displaces none of them.</summary>
+    public const string ChangesDirectory = "/var/lib/coreutil/cluster-changes";
+
+    /// <summary>Those for the repair of the repository.</summary>
+    public DataOptions Options { get; init; } = DataOptions.None;
 
     /// <exception cref="BackupException">No backup was made.</exception>
     public async Task<BackupResult> RunForSetupAsync(string? directory, CancellationToken cancel) =>
@@ -55,6 +68,18 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
         }
     }
 
+    private static async Task<RegistrySnapshot> ReadRegistryAsync(RemoteBackup? remote)
+    {
+        try
+        {
+            return remote is null ? RegistrySnapshot.Empty : await remote.ReadRegistryAsync();
+        }
+        catch (Exception failure) when (failure is FleetApiException || ClusterStore.IsFailure(failure))
+        {
+            throw new BackupException($"no backup was made, because etcd must run and have a quorum: {failure.Message}", failure);
+        }
+    }
+
     private async Task<BackupResult> RunAsync(ThisMachine machine, string directory, CancellationToken cancel)
     {
         RefuseWorker(machine);
@@ -63,21 +88,23 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
             throw new BackupException($"{machine.Files.Location} is a part of each backup: name a directory outside of it");
         }
 
-        using var turn = LockFile.TryTake(Path.Combine(machine.Root, "backup.lock"))
+        using var turn = LockFile.TryTake(Path.Combine(machine.Root, directory == ChangesDirectory ? "changes.lock" : "backup.lock"))
             ?? throw new BackupException("another backup runs here: wait until it has ended");
         using var step = progress?.Begin(() => PlainText.Of($"Writing a backup to {directory}"));
         var backups = new BackupDirectory(directory);
+        using var remote = machine.Files.Roster is null ? null : new RemoteBackup(machine, time, cancel) { Options = Options };
+        var registry = await ReadRegistryAsync(remote);
         var manifest = new BackupManifest(BackupManifest.FirstFormat, time.GetUtcNow(), machine.Id, machine.Fleet.EtcdKeyPrefix)
         {
             Protection = machine.Protection,
+            Ingress = registry.Machines.Values.Where(one => one.IsMember).Select(one => one.Ingress?.Options).MaxBy(text => text?.Length),
         };
         string[] missing = [];
         string added = await backups.AddAsync(manifest, async folder => missing = await FillAsync(machine, folder, cancel));
         var result = new BackupResult(added, Deleted: [], missing);
-        if (machine.Files.Roster is not null)
+        if (remote is not null)
         {
-            using var remote = new RemoteBackup(machine, time, cancel);
-            result = await remote.UploadAsync(result);
+            result = await remote.UploadAsync(result, ClusterBackupState.ContentOf(registry));
         }
 
         if (missing.Length > 0)

@@ -1,8 +1,10 @@
 using Coreutil.Cluster.Join;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Repositories;
 using Coreutil.Fleet.Secrets;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -12,11 +14,13 @@ namespace Coreutil.Cluster.Backups;
 /// <summary>Gives the backups of the cluster to restic. The registry names the secret, so each member does that.</summary>
 internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, CancellationToken cancel) : IDisposable
 {
-    private const string Repository = "cluster";
+    public const string Repository = "cluster";
 
     private readonly ClusterStore _store = new(machine.Files, machine.Member.RootSocket, time);
 
     public string ResticProgram { get; init; } = Restic.Name;
+
+    public DataOptions Options { get; init; } = DataOptions.None;
 
     /// <summary>Makes a secret the one of all later backups, once its repository has been opened or created.</summary>
     /// <param name="secret">Empty: the backups stay on the members.</param>
@@ -38,37 +42,69 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
     }
 
     /// <summary>Returns the result with the snapshot or the error. It stays as it is if the cluster has no such secret.</summary>
-    public async Task<BackupResult> UploadAsync(BackupResult local)
+    /// <param name="content">The <see cref="ClusterBackupState.ContentOf"/> from before the backup.</param>
+    public async Task<BackupResult> UploadAsync(BackupResult local, string? content = null)
     {
         try
         {
-            if (await _store.Keys.FindAsync(_store.Paths.ClusterBackup, cancel) is not { Value: { } secret })
+            var registry = await ReadRegistryAsync();
+            if (registry.ClusterBackupSecret is not { } secret)
             {
-                return local;
+                return Options.Repairs ? local with { UploadError = "the cluster has no repository: see --backup in setup(8)" } : local;
             }
 
-            var restic = await OpenAsync(secret, mayCreate: false);
-            var files = new DirectoryInfo(local.Location).GetFiles("*", SearchOption.AllDirectories);
-            long bytes = files.Sum(file => file.Length);
-            var planned = new DataSnapshot("", time.GetUtcNow(), Generation: 1, files.Length, bytes, TimeSpan.Zero);
-            var saved = await restic.SaveAsync(planned, local.Location, ["."], rereads: true);
-            string? expiry = local.MissingUploads.Length == 0 ? await restic.ExpireAsync(BackupSettings.DefaultKeep) : null;
-            return local with { Snapshot = saved.Id, Warning = await FindExposureAsync(secret) ?? expiry ?? restic.Access.Warning };
+            var (result, check) = await SaveAsync(local, secret, registry.ClusterBackup.Proof);
+            var before = (await ReadRegistryAsync()).ClusterBackup;
+            var state = new ClusterBackupState(result.UploadError is null ? content : null, result.UploadError)
+            {
+                Proof = before.Proof.With(check, time.GetUtcNow()),
+            };
+            await _store.Keys.SetAsync(_store.Paths.ClusterBackupState, OperationJson.WriteClusterBackup(state), new(), cancel);
+            return result;
         }
-        catch (Exception failure) when (failure is IOException or BackupException || ClusterStore.IsFailure(failure))
+        catch (Exception failure) when (failure is IOException or FleetApiException || ClusterStore.IsFailure(failure))
         {
             return local with { UploadError = failure.Message };
         }
     }
 
+    public async Task<RegistrySnapshot> ReadRegistryAsync()
+    {
+        using var registry = _store.OpenRegistry();
+        return await registry.ReadAsync(cancel);
+    }
+
     public void Dispose() => _store.Dispose();
+
+    private async Task<(BackupResult Result, StoreCheck? Check)> SaveAsync(BackupResult local, string secret, StoreProof proof)
+    {
+        StoreCare? care = null;
+        try
+        {
+            var restic = await OpenAsync(secret, mayCreate: false);
+            care = new(restic, proof.IsDamaged, "coreutil setup backup --repair");
+            var files = new DirectoryInfo(local.Location).GetFiles("*", SearchOption.AllDirectories);
+            var planned = new DataSnapshot("", time.GetUtcNow(), Generation: 1, files.Length, files.Sum(file => file.Length), TimeSpan.Zero);
+            var saved = await care.SaveAsync(() => restic.SaveAsync(planned, local.Location, ["."], rereads: true), Options);
+
+            // The next backup may be a day away.
+            bool isProven = proof.Error is null && proof.Passed + StoreProof.Interval > time.GetUtcNow().AddDays(1);
+            string? fault = isProven || care.Result is not null ? care.Result?.Error : await care.ProveAsync();
+            string? expiry = fault is null && local.MissingUploads.Length == 0 ? await restic.ExpireAsync(BackupSettings.DefaultKeep) : null;
+            string? warning = fault ?? await FindExposureAsync(secret) ?? expiry ?? restic.Access.Warning;
+            return (local with { Snapshot = saved.Id, Cluster = saved.Cluster, Warning = warning }, care.Result);
+        }
+        catch (Exception failure) when (failure is IOException or BackupException)
+        {
+            return (local with { UploadError = failure.Message }, care?.Result);
+        }
+    }
 
     /// <summary>Names a unit whose machine could open the repository, or returns null.</summary>
     private async Task<string?> FindExposureAsync(string secret)
     {
         const string Danger = "so its machine could read all keys of the cluster: set one with another password";
-        using var registry = _store.OpenRegistry();
-        var jobs = (await registry.ReadAsync(cancel)).Jobs.Values;
+        var jobs = (await ReadRegistryAsync()).Jobs.Values;
         if (jobs.FirstOrDefault(job => job.Application.SecretNames.Contains(secret)) is { } user)
         {
             return $"{user.Name} uses the secret {secret}, {Danger}";
@@ -96,7 +132,8 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
     private async Task<Restic> OpenAsync(string secret, bool mayCreate)
     {
         string cache = Path.GetFullPath(Path.Combine(machine.Fleet.StateDirectory, "data", "cache"));
-        var restic = new Restic(await ReadAccessAsync(secret), cache, time, cancel) { Program = ResticProgram };
+        var owner = new SnapshotOwner((await ReadRegistryAsync()).Lineage);
+        var restic = new Restic(await ReadAccessAsync(secret), cache, time, cancel) { Program = ResticProgram, Owner = owner };
         await restic.OpenAsync(mayCreate, creator: $"coreutil setup --backup {secret}");
         return restic;
     }

@@ -51,6 +51,10 @@ public sealed record RestorePlan(string? Backup, string? KeptStore, string? Kept
     [JsonIgnore]
     public string[] UnappliedSettings { get; init; } = [];
 
+    /// <summary>The options of the ingress that the cluster had, unless this machine has the same.</summary>
+    [JsonIgnore]
+    public string? MissingIngress { get; init; }
+
     /// <summary>The daemons must not start from a mixture of old and new files.</summary>
     /// <exception cref="BackupException">A restore has not put all its files in place.</exception>
     public static void RefuseIfInterrupted(string root)

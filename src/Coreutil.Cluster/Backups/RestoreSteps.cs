@@ -133,6 +133,12 @@ internal sealed class RestoreSteps(
         }
 
         report($"checked {backup ?? machine.Store.DataDirectory}");
+        if (source.ListOldMembers() is [_, ..] old)
+        {
+            string urls = string.Join(", ", old.Select(member => member.PeerUrl).Distinct());
+            report($"the restored cluster stops each old member that it reaches, now or later, with all its units: {urls}");
+        }
+
         return source;
     }
 

@@ -48,11 +48,22 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
         return WithUnapplied(plan, new("", "", ""));
     }
 
-    private static RestorePlan WithUnapplied(RestorePlan plan, HostSettings present) => plan with
+    private static RestorePlan WithUnapplied(RestorePlan plan, HostSettings present)
     {
-        UnappliedSettings =
-            plan.Backup is null ? [] : HostSettings.ReadFiles($"{plan.Backup}/{Backup.SettingsFolder}").FindMissingIn(present),
-    };
+        if (plan.Backup is not { } backup)
+        {
+            return plan;
+        }
+
+        var saved = HostSettings.ReadFiles($"{backup}/{Backup.SettingsFolder}");
+        var manifest = File.Exists($"{backup}/{BackupManifest.FileName}") ? BackupManifest.Read(backup) : null;
+        string? ingress = manifest?.Ingress ?? saved.IngressOptions;
+        return plan with
+        {
+            UnappliedSettings = saved.FindMissingIn(present),
+            MissingIngress = ingress == present.IngressOptions ? null : ingress,
+        };
+    }
 
     /// <summary>A restore from the own data stops the services early. Without a plan it has changed none of their files.</summary>
     private async Task<RestorePlan> RunOrStartAgainAsync(RestoreSteps steps, ThisMachine machine, CancellationToken cancel)

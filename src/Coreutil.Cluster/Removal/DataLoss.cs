@@ -5,7 +5,8 @@ namespace Coreutil.Cluster.Removal;
 
 /// <summary>Data that leaves the cluster with a machine, whether its units still exist or not.</summary>
 /// <param name="IsStrict">A unit with <c>Sticky=strict</c> has used it, so the removal needs <c>--force</c>.</param>
-internal sealed record DataLoss(string Text, bool IsStrict)
+/// <param name="HasBackup">One of its units has <c>Backup=</c>.</param>
+internal sealed record DataLoss(string Text, bool IsStrict, bool HasBackup)
 {
     public static IEnumerable<DataLoss> Find(RegistrySnapshot registry, string machineId, string label)
     {
@@ -19,7 +20,8 @@ internal sealed record DataLoss(string Text, bool IsStrict)
 
             string copy = uses.All(use => use.IsUnchosen) ? "a second copy" : "the current copy";
             string users = string.Join(' ', uses.Select(use => use.Unit)).Trim() is { Length: > 0 } names ? $" ({names})" : "";
-            yield return new($"{label} has {copy} of {record.Place}{users}", uses.Any(IsStrict));
+            bool hasBackup = uses.Any(use => registry.Jobs.GetValueOrDefault(use.Unit)?.Application.Backup is not null);
+            yield return new($"{label} has {copy} of {record.Place}{users}", uses.Any(IsStrict), hasBackup);
         }
 
         // The file of a unit without a machine may have changed since its last use.

@@ -94,11 +94,24 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         bool hasBegun = machine.Host is { State: not HostState.Present };
         if (!isForced && !hasBegun && Array.Find(losses, loss => loss.IsStrict) is { } strict)
         {
-            throw new JoinException(
-                $"{strict.Text}, with Sticky=strict: choose another copy with 'fleetctl data use', or save the data and add --force; "
-                + "--with-data moves a unit with Backup=");
+            throw new JoinException($"{strict.Text}, with Sticky=strict: {Advise(strict, machine, facts)}");
         }
 
-        return [.. losses.Select(loss => $"{loss.Text}, which leaves the cluster with it: see 'fleetctl data list'")];
+        return [.. losses.Select(loss => $"{loss.Text}, which leaves the cluster with it: {NextStep(loss)}")];
+
+        static string NextStep(DataLoss loss) => loss.HasBackup ? "then run 'fleetctl data restore --lost'" : "see 'fleetctl data list'";
+    }
+
+    /// <summary>Nobody can save or move the data of a silent machine.</summary>
+    private static string Advise(DataLoss loss, ListedMachine machine, ClusterFacts facts)
+    {
+        if (facts.Registry.Machines.ContainsKey(machine.Id))
+        {
+            return "choose another copy with 'fleetctl data use', or save the data and add --force; --with-data moves a unit with Backup=";
+        }
+
+        return loss.HasBackup
+            ? $"switch the machine off, and first get its backups with 'fleetctl data restore --lost --force {machine.Id}'"
+            : "bring the machine back, choose another copy with 'fleetctl data use', or give the data up with --force";
     }
 }

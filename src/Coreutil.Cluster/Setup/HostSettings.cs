@@ -41,6 +41,25 @@ internal sealed record HostSettings(string StoreVariables, string FleetVariables
         }
     }
 
+    /// <summary>Null unless the settings turn on a valid ingress.</summary>
+    public string? IngressOptions
+    {
+        get
+        {
+            var values = ReadValues();
+            var given = IngressConfig.Options.Select(option => (option.Name, Variable: FleetConfigReader.VariableOf(option.Name)))
+                .Where(option => values.ContainsKey(option.Variable)).ToDictionary(option => option.Name, option => values[option.Variable]);
+            try
+            {
+                return IngressConfig.Of(given) is { IsEnabled: true } ingress ? ingress.FormatOptions() : null;
+            }
+            catch (FleetStartException)
+            {
+                return null;
+            }
+        }
+    }
+
     public Protection Protection => Protection.Of(VariableLines.Get(StoreVariables, ProtectedKeys) ?? "", Fleet);
 
     /// <summary>Reads the files of this machine, and the variables of its units.</summary>

@@ -56,6 +56,15 @@ public sealed class UnitFiles(
 
         var lacking = wanted.Where(unit => !IsSupplied(unit, local.GetValueOrDefault(unit.Name), orders, wake, cancel))
             .ToDictionary(unit => unit.Name, StringComparer.Ordinal);
+        var arriving = tasks.Where(task => task is AgentTask.Load or AgentTask.Start).Select(task => task.UnitName).Except(lacking.Keys);
+        foreach (var unit in wanted.IntersectBy(arriving.ToArray(), unit => unit.Name))
+        {
+            if (Data is not null && await Data.LacksFilesAsync(unit, cancel))
+            {
+                lacking[unit.Name] = unit;
+            }
+        }
+
         var stops =
             from unit in lacking.Values
             where unit.TargetState == TargetState.Loaded && local.GetValueOrDefault(unit.Name) is { IsLaunched: true }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
@@ -57,6 +58,9 @@ public sealed class UnitStatePublisher(
     /// <summary>True for a unit that a backup has frozen, so that the check of its container fails.</summary>
     public Func<string, bool> IsExcused { get; init; } = _ => false;
 
+    /// <summary>Null in a simulation without data.</summary>
+    public VanishGuard? Guard { get; init; }
+
     public async Task RunAsync(CancellationToken cancel)
     {
         var changed = WaitForManagerAsync(cancel);
@@ -105,6 +109,7 @@ public sealed class UnitStatePublisher(
             foreach (string name in gone)
             {
                 await health.ForgetAsync(name, cancel);
+                await TryAsync(() => Guard?.ObserveUnloadAsync(name, cancel) ?? Task.CompletedTask);
                 repairs.Forget(name);
                 retries.Forget(name);
                 _crashLoops.Forget(name);
@@ -285,6 +290,14 @@ public sealed class UnitStatePublisher(
         state = repairs.Observe(unit, state with { Trouble = trouble?.Text, TroubleCode = trouble?.Code });
         state = health.WithEndpoint(unit, state, verdict);
         await runs.ObserveAsync(name, unit, cancel);
+
+        // A container's unit is up before its engine has made the volumes.
+        bool isUp = read.Activity.IsUp() && (unit.Container is null || container is not null);
+        if (Guard is not null && (isUp || read.Activity.IsDown()))
+        {
+            await TryAsync(() => Guard.ObserveAsync(name, isUp, cancel));
+        }
+
         NoteRun(unit, state);
         return state with { IsInCrashLoop = _crashLoops.Observe(name, state.State.Restarts) };
     }

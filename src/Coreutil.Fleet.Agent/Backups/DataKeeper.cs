@@ -20,6 +20,8 @@ public sealed class DataKeeper(
     private readonly Dictionary<string, SupplyNote> _refusals = new(StringComparer.Ordinal);
     private bool _hasStrays = true;
 
+    public required VanishGuard Guard { get; init; }
+
     /// <summary>The answers by their names, and the reasons of the units that are barred.</summary>
     public Dictionary<string, SupplyNote> ListNotes()
     {
@@ -66,11 +68,26 @@ public sealed class DataKeeper(
         return true;
     }
 
+    /// <summary>Like <see cref="Bars"/>, for a unit that is about to be loaded or started although its files have vanished.</summary>
+    public async Task<bool> LacksFilesAsync(DesiredUnit unit, CancellationToken cancel)
+    {
+        if (await Guard.FindVanishedAsync(unit.Name, cancel) is not { } copy)
+        {
+            return false;
+        }
+
+        string reason = $"waits for its data {copy.Data}, which has vanished from its machine; bring the files back, "
+            + $"get a backup with 'fleetctl data restore {unit.Name}', or start without them with 'fleetctl data use --empty {unit.Name}'";
+        _refusals[unit.Name] = new(unit.Hash, reason, IsFinal: true) { Vanished = copy };
+        return true;
+    }
+
     /// <summary>Ends the work that is no longer wanted, and only then begins new work, which may concern the same files.</summary>
     /// <param name="wake">Called when a task has its answer.</param>
     public async Task FollowAsync(Assignment assignment, Action wake, CancellationToken cancel)
     {
         _refusals.Clear();
+        Guard.Follow(assignment.Copies);
         Preparation[] orders = [.. assignment.Preparations.Where(order => order.Task is not null)];
         foreach (var (order, work) in _works.Where(work => !orders.Contains(work.Key)))
         {
@@ -126,6 +143,12 @@ public sealed class DataKeeper(
 
     private async Task<DataResult> RunAsync(DataTask task, string[] writers, CancellationToken cancel)
     {
+        bool deletes = task is { Action: DataAction.Download, Options.IsInPlace: true };
+        if ((deletes || task.Action is DataAction.FinalBackup or DataAction.Install) && writers is [var writer, ..])
+        {
+            return new($"{writer} is still loaded, and can write the data: unload it, and run the command again");
+        }
+
         switch (task.Action)
         {
             case DataAction.Stop:
@@ -133,8 +156,9 @@ public sealed class DataKeeper(
             case DataAction.Supersede:
                 bars.Set(task.Unit, CopyBars.Superseded);
                 return new();
-            case DataAction.FinalBackup or DataAction.Install when writers is [var writer, ..]:
-                return new($"{writer} is still loaded, and can write the data: unload it, and run the command again");
+            case DataAction.Download when deletes:
+                bars.Set(task.Unit, CopyBars.Incomplete);
+                return await worker.RunAsync(task, writers, cancel);
             case DataAction.Install:
                 return await InstallAsync(task, cancel);
             case DataAction.Backup when task.IsForced:
@@ -154,7 +178,8 @@ public sealed class DataKeeper(
         var result = await worker.RunAsync(task, [], cancel);
         if (result.Error is null)
         {
-            bars.Lift(task.Unit);
+            Array.ForEach(task.Data, Guard.Forget);
+            Array.ForEach([task.Unit, .. task.FormerUnits], bars.Lift);
         }
 
         return result;

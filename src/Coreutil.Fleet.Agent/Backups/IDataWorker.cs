@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 
 namespace Coreutil.Fleet.Backups;
@@ -15,4 +16,10 @@ public interface IDataWorker
 
     /// <summary>Ends and forgets all other work, including that of an earlier fleetd.</summary>
     Task KeepAsync(IEnumerable<DataTask> tasks, CancellationToken cancel);
+
+    /// <summary>Returns null if this machine cannot tell what the place has.</summary>
+    Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel);
 }
+
+/// <param name="Identity">Differs for a directory that was made anew. Null if there is none.</param>
+public sealed record PlaceSight(string? Identity, bool HasFiles);

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
@@ -27,10 +28,16 @@ public sealed class WorkerUnits(IUnitManager manager, string directory, string s
 
     public required Func<EngineClient> UseEngine { get; init; }
 
+    public LastingVolumes? ImageVolumes { get; init; }
+
+    private DataLocator Locator => new(UseEngine, ImageVolumes, time);
+
     /// <summary>True for the file of such a unit, which lies among those of the fleet's units.</summary>
     public static bool Is(string loaded) => loaded.StartsWith(Heading, StringComparison.Ordinal);
 
     public bool IsPausing(DataTask task) => FolderOf(task).IsPausing;
+
+    public Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel) => Locator.LookAsync(place, cancel);
 
     public async Task<DataResult> RunAsync(DataTask task, string[] writers, CancellationToken cancel)
     {
@@ -92,9 +99,16 @@ public sealed class WorkerUnits(IUnitManager manager, string directory, string s
             order = order with { Secret = await ReadSecret(secret, cancel) ?? throw new IOException(SecretVersion.WhyMissing(secret)) };
         }
 
-        foreach (string key in task.Data)
+        // Single files go to a directory of the user's choice, on a machine that may have no copy.
+        bool receives = task.Action is DataAction.Check or DataAction.Download;
+        foreach (string key in task.Options.Path is null ? task.Data : [])
         {
-            order = order with { Paths = [.. order.Paths, await LocateAsync(DataPlace.Parse(key), task.Action, cancel)] };
+            order = order with { Paths = [.. order.Paths, await Locator.LocateAsync(DataPlace.Parse(key), receives, cancel)] };
+        }
+
+        if (task.Action is DataAction.Backup or DataAction.FinalBackup or DataAction.Verify)
+        {
+            order = order with { ImageVolumes = await Locator.ListImageVolumesAsync(task, cancel) };
         }
 
         try
@@ -107,27 +121,6 @@ public sealed class WorkerUnits(IUnitManager manager, string directory, string s
         {
             return order with { FreezeError = failure.Message };
         }
-    }
-
-    private async Task<string> LocateAsync(DataPlace place, DataAction action, CancellationToken cancel)
-    {
-        if (place.Kind != DataKind.Volume)
-        {
-            return place.Kind == DataKind.StateDirectory ? $"/var/lib/{place.Name}" : place.Name;
-        }
-
-        var engine = UseEngine();
-        bool receives = action is DataAction.Check or DataAction.Download;
-        if (receives && !(await engine.RunAsync(["volume", "ls", "-q"], cancel)).Contains(place.Name))
-        {
-            await engine.RunAsync(["volume", "create", "--", place.Name], cancel);
-        }
-
-        const string Format = "{{.Driver}} {{len .Options}} {{.Mountpoint}}";
-        string[] lines = await engine.RunAsync(["volume", "inspect", "--format", Format, "--", place.Name], cancel);
-        return lines.FirstOrDefault("").Split(' ', 3) is ["local", "0", ['/', ..] path]
-            ? path
-            : throw new IOException($"{place} has a driver or options of its own, so fleet cannot reach its files: use a plain volume");
     }
 
     private async Task StartAsync(WorkOrder order, CancellationToken cancel)

@@ -41,6 +41,7 @@ public static class AdmissionRules
         new LeftDataRule(),
         new ImageVolumeRule(),
         new BackupRule(),
+        new LostProtectionRule(),
         new MembersOnlyRule(),
         new OpenPortRule(),
     ];

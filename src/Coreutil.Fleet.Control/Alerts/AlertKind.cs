@@ -21,6 +21,7 @@ public sealed record AlertKind(string Name, int DelaySeconds)
     public static readonly AlertKind UnitAwayFromData = new("FleetUnitAwayFromData", 20);
     public static readonly AlertKind DataBackupFailed = new("FleetBackupFailed", 180);
     public static readonly AlertKind DataBackupOverdue = new("FleetBackupOverdue", 180);
+    public static readonly AlertKind BackupCheckFailed = new("FleetBackupCheckFailed", 0);
     public static readonly AlertKind DeploymentHalted = new("FleetDeploymentHalted", 0);
     public static readonly AlertKind OperationHalted = new("FleetOperationHalted", 60);
     public static readonly AlertKind MachineLost = new("FleetMachineLost", 300);

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Api;
@@ -5,6 +6,9 @@ namespace Coreutil.Fleet.Api;
 /// <summary>Turns the records of data into the answers of <see cref="IDataApi"/>.</summary>
 public static class DataReports
 {
+    public static IEnumerable<DataCopy> ListCopies(RegistrySnapshot snapshot) => snapshot.Data.Records.SelectMany(CopiesOf)
+        .Select(copy => copy with { IsLost = snapshot.HostOf(FormerDisk.MachineOf(copy.MachineId)).IsForgotten });
+
     public static IEnumerable<DataCopy> CopiesOf(DataRecord record)
     {
         foreach (var uses in record.Uses.GroupBy(use => use.Machine).OrderBy(copy => copy.Min(use => use.Standing)))

@@ -28,4 +28,12 @@ public sealed record BackupReport(string Unit, DataSnapshot[] Snapshots, DataRun
 
     /// <summary>What the run under way waits for, or null.</summary>
     public string? Waiting { get; init; }
+
+    public DateTimeOffset? LastBackup { get; init; }
+
+    /// <summary>Null from a fleetd of release 0.5.0.</summary>
+    public StoreProof? Proof { get; init; }
+
+    /// <inheritdoc cref="DataResult.Foreign"/>
+    public DataSnapshot[] Foreign { get => field ?? []; init; }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
@@ -28,6 +29,13 @@ public sealed record DataCopy(
 {
     public const string Current = "current";
     public const string Older = "older";
+
+    /// <summary>A user has forgotten or removed the machine.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsLost { get; init; }
+
+    /// <summary>The bytes of the files that restores and moves have set aside there, by their paths. Only measured copies have it.</summary>
+    public Dictionary<string, long?>? SetAside { get; init; }
 }
 
 public sealed record DataUser(string Unit, string? App = null);

@@ -79,6 +79,9 @@ public sealed partial class RegistryData
             Error = hasBackup && !awaitsFirstFile ? record.Error : null,
             AwaitsFirstFile = awaitsFirstFile,
             Waiting = wait?.Reason,
+            LastBackup = record.LastSuccess,
+            Proof = record.Proof,
+            Foreign = record.Foreign,
         };
     }
 
@@ -92,13 +95,33 @@ public sealed partial class RegistryData
         { Kind: DataRunKind.Backup or DataRunKind.Move, Snapshot: not null } => "only a restore or a verification takes a snapshot",
         { Kind: not DataRunKind.Restore, Source: not null } => "only a restore takes a source",
         { Kind: DataRunKind.Move, MachineId: null, Leave: [] } => "a move needs machineId or leave",
-        _ => UnitName.Refusal(request.Source ?? request.Unit),
+        _ => WhyMalformed(request.Options, request) ?? UnitName.Refusal(request.Source ?? request.Unit),
+    };
+
+    private static string? WhyMalformed(DataOptions options, DataRequest request) => options switch
+    {
+        { Cluster: { Length: not SnapshotOwner.IdLength } id } => $"'{id}' is not the ID of a cluster: see 'fleetctl data list'",
+        { Cluster: not null } when request.Kind is DataRunKind.Backup or DataRunKind.Move || request.Snapshot is not null =>
+            "--cluster chooses the snapshot to read, so it goes only with a restore or a verification without --snapshot",
+        { IsInPlace: true } when request.Kind != DataRunKind.Restore => "only the restore of a whole snapshot can be in place",
+        { IsSample: true } when request.Snapshot is not null || options != new DataOptions { IsSample = true } =>
+            "--sample checks the whole repository, so it takes no other option",
+        { IsSample: true } or { Path: not null } when request.Kind != DataRunKind.Verify => "only a verification takes a sample or a path",
+        { Repairs: true } or { Expires: true } when request.Kind != DataRunKind.Backup => "only a backup repairs or expires",
+        { ForgetsDamaged: true, Repairs: false } => "--forget-damaged needs --repair",
+        { Path: null, Into: null } => null,
+        { Path: null } or { Into: null } => "--path and --into go together",
+        { Into: not ['/', ..] } => "--into is a directory on the unit's machine, so give its absolute path",
+        { Path: var path } when $"{path}{options.Into}".Any(char.IsControl) || Path.GetFullPath(path, "/") == "/" =>
+            "--path needs the name of a file or a directory",
+        _ => null,
     };
 
     private DataRun Plan(DataRequest request, RegistrySnapshot snapshot)
     {
         ThrowIfRefused(OperationRules.WhyNotNative(snapshot));
-        ThrowIfRefused(OperationRules.HasEngine(snapshot, Revisions.Release05) ? null : OperationRules.TooOld);
+        int needed = request.Options == DataOptions.None ? Revisions.Release05 : Revisions.Release06;
+        ThrowIfRefused(OperationRules.HasEngine(snapshot, needed) ? null : OperationRules.TooOld);
         var state = ClusterState.Of(snapshot);
         var (run, refusal) = new DataPlanner(state, time.GetUtcNow()).Plan(request);
         var rival = state.DataRuns.FirstOrDefault(other => other.Units.Intersect(run?.Units ?? [request.Unit]).Any());

@@ -22,7 +22,7 @@ public sealed partial class RegistryData(
     public Func<string, DataPlace, CancellationToken, Task<bool?>> HasFilesAsync { get; init; } = (_, _, _) => Task.FromResult<bool?>(null);
 
     public async Task<DataCopy[]> ListDataAsync(bool withSizes, CancellationToken cancel) =>
-        [.. (await read(cancel)).Data.Records.SelectMany(DataReports.CopiesOf)];
+        [.. DataReports.ListCopies(await read(cancel))];
 
     public async Task<DataNotice[]> ListDataNoticesAsync(CancellationToken cancel) =>
         DataForecast.Of(ClusterState.Of(await read(cancel)));
@@ -37,12 +37,13 @@ public sealed partial class RegistryData(
         var before = ClusterState.Of(await read(cancel));
         var views = new DataOrders(before, time.GetUtcNow()).ViewsOf(choice.Unit);
         string[] gaps = choice is { IsForced: true, MachineId: { } target } ? await CheckCopiedAsync(target, views, before, cancel) : [];
-        var strays = choice.IsEmpty ? await FindStraysAsync(views, before, cancel) : [];
+        string? emptied = choice.IsEmpty ? await FindEmptiedAsync(choice.Unit, views, before, cancel) : null;
+        var strays = choice.IsEmpty && emptied is null ? await FindStraysAsync(views, before, cancel) : [];
         var orders = await CarryOutAsync(Use, cancel);
         return new([.. gaps, .. LostJobs.OfChoice(choice.Unit, views, orders.Chosen, before)]);
 
         string? Use(DataOrders one) =>
-            one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays)
+            one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays, emptied)
             ?? DataChoiceEffects.FindInterrupted(one.After)
             ?? DataChoiceEffects.FindLeftBehind(one.After);
     }
@@ -74,6 +75,25 @@ public sealed partial class RegistryData(
         }
 
         return [.. gaps];
+    }
+
+    /// <summary>Returns the machine of a strict unit's data if the files have vanished there, or null.</summary>
+    private async Task<string?> FindEmptiedAsync(string unit, DataView[] views, ClusterState state, CancellationToken cancel)
+    {
+        if (state.Jobs.TryGetValue(unit, out var job) && state.NoteOf(job, job.TargetMachine) is { Vanished: not null })
+        {
+            return job.TargetMachine;
+        }
+
+        // A unit that runs would not begin anew without a move.
+        bool canStay = job?.TargetState != TargetState.Launched && views.Any(view => view.Uses.Any(use => use.IsStrict));
+        if (!canStay || views[0].Homes is not [var home] || state.Drains.ContainsKey(home))
+        {
+            return null;
+        }
+
+        bool?[] answers = await Task.WhenAll(views.Select(view => HasFilesAsync(home, view.Place, cancel)));
+        return answers.All(hasFiles => hasFiles == false) ? home : null;
     }
 
     private async Task<StrayCopy[]> FindStraysAsync(DataView[] views, ClusterState state, CancellationToken cancel)

@@ -17,9 +17,20 @@ internal static class UnitWarnings
             yield return lack;
         }
 
-        if (BackupTimes.FindFailure(job, snapshot.Backups.GetValueOrDefault(job.Name)) is { } failure)
+        var backups = snapshot.Backups.GetValueOrDefault(job.Name);
+        if (BackupTimes.FindFailure(job, backups) is { } failure)
         {
             yield return failure;
+        }
+
+        if (BackupTimes.FindFailedProof(job, backups) is { } failedProof)
+        {
+            yield return failedProof;
+        }
+
+        if (backups?.LastSuccess is not null && job is { Application: { Backup: null, DeclinesBackup: false }, Requirements.Data: [_, ..] })
+        {
+            yield return "is no longer backed up: deploy it with Backup= again, or confirm that with Backup=none";
         }
 
         foreach (string secret in StaleSecrets.Of(job, snapshot))

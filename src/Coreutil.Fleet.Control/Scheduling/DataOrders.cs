@@ -21,7 +21,8 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
 
     /// <param name="machineId">Null: the unit begins anew.</param>
     /// <param name="strays">They become older copies, which an empty start avoids.</param>
-    public string? Use(string unit, string? machineId, bool isForced, StrayCopy[] strays)
+    /// <param name="emptied">The machine whose copy has lost its files, so that the unit can begin anew right there.</param>
+    public string? Use(string unit, string? machineId, bool isForced, StrayCopy[] strays, string? emptied = null)
     {
         var views = ViewsOf(unit);
         if (views.Length == 0)
@@ -39,7 +40,7 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             return superseded;
         }
 
-        Chosen = machineId ?? FindEmptyStart(unit, views);
+        Chosen = machineId ?? emptied ?? FindEmptyStart(unit, views);
         if (WhyStranded(unit, views, Chosen, strays) is { } stranded)
         {
             return stranded;
@@ -224,6 +225,8 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             _recording.Set(view.Place, uses.Add(Judge(keeper with { Machine = chosen, Disk = null, IsPlaced = false, Time = now })));
         }
 
-        DataUse Judge(DataUse use) => use with { Standing = use.Machine == chosen ? DataStanding.Current : DataStanding.Older };
+        DataUse Judge(DataUse use) => use.Machine == chosen
+            ? use with { Standing = DataStanding.Current, Stamp = Math.Max(use.Stamp + 1, now.ToUnixTimeMilliseconds()) }
+            : use with { Standing = DataStanding.Older };
     }
 }

@@ -46,6 +46,9 @@ public sealed record ApplicationSettings
 
     public BackupSettings? Backup { get; private init; }
 
+    /// <summary>The file has <c>Backup=none</c>, and that names no secret.</summary>
+    public bool DeclinesBackup { get; private init; }
+
     /// <summary>The secret with the login for the image's registry.</summary>
     public string? ImageLogin { get; private init; }
 
@@ -54,6 +57,9 @@ public sealed record ApplicationSettings
 
     /// <summary>The number of <c>Port=</c> if it lies in the container's own network, so that the machine publishes another one.</summary>
     public int? InnerPort { get; private init; }
+
+    /// <summary>Any value of <c>Backup=</c> makes the unit strict.</summary>
+    public bool HasBackupLine => Backup is not null || DeclinesBackup;
 
     public bool HasDownloads => !Fetches.IsEmpty || Image is not null;
 
@@ -128,6 +134,8 @@ public sealed record ApplicationSettings
         bool hasOwnNetwork = ContainerHosts.HasOwnNetwork(file);
         int? port = section.One(XFleetTable.Port);
         string owner = SurgeMark.ReadOriginal(section.Unit, file) ?? section.Unit;
+        bool declinesBackup = section.One(XFleetTable.Backup) == BackupSettings.None
+            && section.All(XFleetTable.CredentialVersion).Contains(SecretPins.NoBackupSecret);
         var routes = section.All(XFleetTable.Route);
         var settings = new ApplicationSettings
         {
@@ -143,7 +151,8 @@ public sealed record ApplicationSettings
             ImageVolumes = container is null ? null : ImageVolumes.Of(owner, section.One(XFleetTable.ImageVolumes), isOnce),
             ImageLogin = container is null ? null : section.One(XFleetTable.ImageLogin),
             MountedSecrets = mounted,
-            Backup = ReadBackup(section),
+            Backup = declinesBackup ? null : ReadBackup(section),
+            DeclinesBackup = declinesBackup,
             InnerPort = container is { HasOwnNetwork: true } && port != ServiceSettings.OwnPort ? port : null,
             OnceHash = isOnce && type == "service" ? UnitText.HashOf(SecretPins.Remove(file).Serialise()) : null,
             HasAttempts = file.Value("Service", "Restart") is not (null or "" or "no"),
@@ -156,7 +165,7 @@ public sealed record ApplicationSettings
             CheckRestart = section.One(XFleetTable.CheckRestartSec),
             MoveAfterRestarts = section.One(XFleetTable.MoveAfterRestarts),
         };
-        return (settings, FindMisuse(settings, section) ?? (settings.Backup is null ? null : FindMisuseOfBackup(settings, section)));
+        return (settings, FindMisuse(settings, section) ?? (settings.HasBackupLine ? FindMisuseOfBackup(settings, section) : null));
     }
 
     /// <summary>True if the unit must stay with the volumes of its image. A stand-in only follows their owner.</summary>
@@ -305,7 +314,7 @@ public sealed record ApplicationSettings
         }
 
         bool hasWatchdog = TimeSpanText.TryParse(section.File.Value("Service", "WatchdogSec") ?? "0", out var span) && span > TimeSpan.Zero;
-        if (hasWatchdog && settings.Backup!.Pause > TimeSpan.Zero)
+        if (hasWatchdog && settings.Backup?.Pause > TimeSpan.Zero)
         {
             return "WatchdogSec= would kill the unit during the pause of Backup=: remove it";
         }

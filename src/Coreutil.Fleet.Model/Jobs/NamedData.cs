@@ -40,6 +40,18 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
         return [.. ReadStateDirectories(unit, file).Concat(volumes.Select(OfVolume)).Distinct()];
     }
 
+    /// <summary>Returns the paths of the machine that a service's file makes writable, but that no backup covers.</summary>
+    public static string[] ReadWritablePaths(string unit, UnitFile file) =>
+    [
+        .. from setting in (string[])["ReadWritePaths", "ReadWriteDirectories", "BindPaths"]
+           from line in file.ListValues("Service", setting)
+           from word in UnitWords.Split(line) ?? []
+           let expanded = Specifiers.Expand(word.Text.TrimStart('-', '+'), unit, _anyMachine)
+           let path = setting == "BindPaths" ? expanded.Split(':')[0] : expanded
+           where path.StartsWith('/') && !path.Contains('\0', StringComparison.Ordinal)
+           select Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)),
+    ];
+
     private static IEnumerable<NamedData> ReadStateDirectories(string unit, UnitFile file)
     {
         foreach (var word in file.ListValues("Service", "StateDirectory").SelectMany(line => UnitWords.Split(line) ?? []))
@@ -55,7 +67,7 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
         }
     }
 
-    private static NamedData OfVolume(ContainerVolume volume)
+    public static NamedData OfVolume(ContainerVolume volume)
     {
         bool isAbsolute = volume.Source.StartsWith('/') && !volume.Source.Contains('\0', StringComparison.Ordinal);
         string source = Path.TrimEndingDirectorySeparator(isAbsolute ? Path.GetFullPath(volume.Source) : volume.Source);
@@ -91,6 +103,14 @@ public sealed record DataPlace(DataKind Kind, string Name)
         DataKind.Volume => $"volume:{Name}",
         DataKind.Path => $"path:{Name}",
         _ => $"unit:{Name}",
+    };
+
+    /// <summary>Null for a volume, whose path only its engine knows.</summary>
+    public string? HostPath => Kind switch
+    {
+        DataKind.StateDirectory => $"/var/lib/{Name}",
+        DataKind.Path when Name.StartsWith('/') => Name,
+        _ => null,
     };
 
     /// <summary>The same for all places that can overlap.</summary>

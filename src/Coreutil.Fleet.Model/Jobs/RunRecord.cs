@@ -148,4 +148,7 @@ public sealed record SupplyNote(string Hash, string Text, bool IsFinal)
 
     /// <summary>The answer to a <see cref="DataTask"/>.</summary>
     public DataResult? Result { get; init; }
+
+    /// <summary>The copy whose files the unit waits for.</summary>
+    public Registry.Data.RecordedCopy? Vanished { get; init; }
 }

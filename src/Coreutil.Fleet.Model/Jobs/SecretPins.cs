@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Units.Files;
 
@@ -10,6 +11,9 @@ namespace Coreutil.Fleet.Jobs;
 public static class SecretPins
 {
     public const string Setting = "CredentialVersion";
+
+    /// <summary>Says that no secret had the name when a file with <c>Backup=none</c> was stored, so the unit has no backups.</summary>
+    public const string NoBackupSecret = BackupSettings.None;
 
     public static IEnumerable<SecretVersion> Read(UnitFile file) =>
         file.Values(XFleetRequirements.Section, Setting).Select(SecretVersion.Parse).OfType<SecretVersion>();
@@ -28,14 +32,18 @@ public static class SecretPins
     public static StoredUnit Apply(string name, StoredUnit unit, Func<string, SecretVersion?> find)
     {
         bool isContainer = unit.Text.Contains(ContainerSection.Stored, StringComparison.Ordinal);
-        if (!isContainer && !unit.Text.Contains("Credential", StringComparison.Ordinal))
+        bool mayDecline = unit.Text.Contains("\nBackup=", StringComparison.Ordinal)
+            && unit.Text.Contains(BackupSettings.None, StringComparison.Ordinal);
+        if (!isContainer && !mayDecline && !unit.Text.Contains("Credential", StringComparison.Ordinal))
         {
             return unit;
         }
 
         var bare = Remove(new(UnitText.Read(unit.Text)));
-        var pins = ApplicationSettings.Read(name, bare).Settings.Credentials.Select(find).OfType<SecretVersion>()
-            .Select(version => new UnitOption(XFleetRequirements.Section, Setting, version.ToString()));
+        var settings = ApplicationSettings.Read(name, bare).Settings;
+        var versions = settings.Credentials.Select(find).OfType<SecretVersion>().Select(version => version.ToString());
+        bool declines = settings.Backup?.Secret == BackupSettings.None && find(BackupSettings.None) is null;
+        var pins = versions.Concat(declines ? [NoBackupSecret] : []).Select(pin => new UnitOption(XFleetRequirements.Section, Setting, pin));
         string text = new UnitFile(bare.Options.AddRange(pins)).Serialise();
         return new(UnitText.HashOf(text), text);
     }

@@ -69,7 +69,7 @@ public sealed record XFleetRequirements
     public string StickySetting => this switch
     {
         { Application.KeepsImageVolumes: true } => "ImageVolumes=keep",
-        { Application.Backup: not null } => "Backup=",
+        { Application.HasBackupLine: true } => "Backup=",
         { IsStrict: true } => "Sticky=strict",
         _ => "Sticky=true",
     };
@@ -117,7 +117,7 @@ public sealed record XFleetRequirements
     public static IEnumerable<UnitOption> WithoutBackups(string name, UnitFile file)
     {
         var kept = file.Options.Where(one => one.Section != Section || XFleetTable.Find(one.Name)?.DependsOn(XFleetTable.Backup) != true);
-        return Read(name, file).Application.Backup is null ? kept : kept.Append(new(Section, XFleetTable.Sticky.Name, "strict"));
+        return Read(name, file).Application.HasBackupLine ? kept.Append(new(Section, XFleetTable.Sticky.Name, "strict")) : kept;
     }
 
     /// <param name="unitName">The unit's full name, for the specifiers in the values.</param>
@@ -128,7 +128,7 @@ public sealed record XFleetRequirements
         var (application, misuse) = ApplicationSettings.Read(section);
         bool isOneshot = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit"));
         bool keepsVolumes = application.TiesToImageVolumes(unitName) && !section.One(XFleetTable.Global);
-        var stickiness = keepsVolumes || application.Backup is not null ? Stickiness.Strict : section.One(XFleetTable.Sticky);
+        var stickiness = keepsVolumes || application.HasBackupLine ? Stickiness.Strict : section.One(XFleetTable.Sticky);
         bool hasData = application.Container?.Volumes.Any(volume => volume.IsWritable) == true;
 
         // An older fleetd copies its own view of a template into a new instance.

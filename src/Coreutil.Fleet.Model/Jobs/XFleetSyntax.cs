@@ -1,4 +1,5 @@
 using System.Globalization;
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -75,6 +76,9 @@ internal static class XFleetSyntax
 
     public static Func<string, TimeSpan?> Seconds(int least, int most) => text =>
         TimeSpanText.TryParse(text, out var span) && span?.TotalSeconds >= least && span?.TotalSeconds <= most ? span : null;
+
+    public static TimeSpan? KeepOrInfinity(string text) =>
+        text == BackupSettings.Infinity ? BackupSettings.Forever : Seconds(3600, int.MaxValue)(text);
 
     public static TimeSpan? PauseOrNo(string text) => text == "no" ? TimeSpan.Zero : Seconds(1, 3600)(text);
 

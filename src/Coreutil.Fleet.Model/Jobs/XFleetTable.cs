@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;
@@ -208,11 +209,11 @@ public static class XFleetTable
         Revision = Backup.Revision,
     });
 
-    public static XFleetSetting<TimeSpan?> BackupKeep { get; } = Add<TimeSpan?>(new("BackupKeep", Seconds(3600, int.MaxValue))
+    public static XFleetSetting<TimeSpan?> BackupKeep { get; } = Add<TimeSpan?>(new("BackupKeep", KeepOrInfinity)
     {
-        Expected = "a time from 1h to 68y, such as 30d",
+        Expected = "a time from 1h to 68y, such as 30d, or infinity",
         Needs = Backup,
-        Revision = Backup.Revision,
+        Revision = line => line.Trim('"') == BackupSettings.Infinity ? BackupSettings.RevisionOfWords : Backup.Revision(line),
     });
 
     public static XFleetSetting<TimeSpan?> BackupPause { get; } = Add<TimeSpan?>(new("BackupPause", PauseOrNo)
@@ -334,6 +335,7 @@ public static class XFleetTable
     public static XFleetSetting<string> CredentialVersion { get; } = Add<string>(new(SecretPins.Setting, AnyText)
     {
         Count = XFleetCount.All,
+        Revision = line => line == SecretPins.NoBackupSecret ? BackupSettings.RevisionOfWords : XFleetSetting.AnyRevision,
         SuitsAnyCommand = true,
     });
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
@@ -53,6 +54,8 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
     /// <summary>Lets the units of a machine move at once. Its address stays on record.</summary>
     public async Task ForgetAsync(RecordedMachine machine, DateTimeOffset lastSeen, CancellationToken cancel)
     {
+        var host = _snapshot.HostOf(machine.Id) with { IsForgotten = true };
+        await keys.SetAsync(layout.Host(machine.Id), RegistryJson.WriteHost(host), new(), cancel);
         await keys.SetAsync(layout.MachineGone(machine.Id), "true", new(), cancel);
         await NoteAbsenceAsync(machine, lastSeen, cancel);
         await DeleteAsync(layout.MachineHold(machine.Id), cancel);
@@ -77,6 +80,10 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         await DeleteAsync(layout.Drained(machineId), cancel);
         await DeleteAsync(layout.Lease, cancel);
         await DeleteAsync(layout.Members, cancel);
+
+        // The original may still run and use the same bucket, so this cluster needs an ID of its own.
+        string[] lineage = [RandomNumberGenerator.GetHexString(SnapshotOwner.IdLength, lowercase: true), .. _snapshot.Lineage];
+        await keys.SetAsync(layout.Lineage, string.Join(' ', lineage), new(), cancel);
 
         // They may have ended after the backup, and must not run again.
         await DeleteAsync(layout.Operations, cancel);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
@@ -15,6 +16,9 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
 
     /// <summary>The jobs with downloads that have had their run. The agent loads them without the downloads.</summary>
     public ImmutableArray<string> Finished { get; init; } = [];
+
+    /// <summary>The data of the strict services, which wait if it has vanished.</summary>
+    public ImmutableArray<RecordedCopy> Copies { get; init; } = [];
 
     /// <summary>The name of the registry that the orders come from. Null if no coreutil engine has led yet.</summary>
     public string? Epoch { get; init; }

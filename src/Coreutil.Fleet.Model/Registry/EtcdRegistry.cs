@@ -214,6 +214,14 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         await TryDeleteAsync(paths.MachineObject(machineId), new(), cancel);
     }
 
+    public async Task ForgetMachineAsync(string machineId, CancellationToken cancel)
+    {
+        string? text = await TryReadAsync(paths.Host(machineId), new(IsQuorum: true), cancel);
+        var host = (text is null ? null : RegistryJson.ReadHost(text)) ?? new("", "");
+        await keys.SetAsync(paths.Host(machineId), RegistryJson.WriteHost(host with { IsForgotten = true }), new(), cancel);
+        await MarkGoneAsync(machineId, cancel);
+    }
+
     public Task MarkGoneAsync(string machineId, CancellationToken cancel) =>
         EchoAsync(keys.SetAsync(paths.MachineGone(machineId), "true", new(), cancel), cancel);
 

@@ -165,7 +165,7 @@ public interface IRegistry : IApplicationRegistry
     Task RemoveMachineAsync(string machineId, CancellationToken cancel);
 
     /// <summary>Records that a vanished machine will not come back.</summary>
-    Task MarkGoneAsync(string machineId, CancellationToken cancel);
+    Task ForgetMachineAsync(string machineId, CancellationToken cancel);
 
     /// <summary>Writes the additional keys of a machine that is back: the address of its API (null for none), and that it is not gone.</summary>
     Task WriteNotesAsync(string machineId, string? apiAddress, CancellationToken cancel);

@@ -18,6 +18,8 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(Preparation[]))]
 [JsonSerializable(typeof(DataRecord))]
 [JsonSerializable(typeof(BackupRecord))]
+[JsonSerializable(typeof(ClusterBackupState))]
+[JsonSerializable(typeof(ImmutableArray<RecordedCopy>), TypeInfoPropertyName = "RecordedCopies")]
 [JsonSerializable(typeof(Move))]
 [JsonSerializable(typeof(Drain))]
 [JsonSerializable(typeof(Restart))]
@@ -84,6 +86,8 @@ public sealed partial class OperationJson : JsonSerializerContext
     /// <summary>A damaged record counts as none. The next backup lists the snapshots again.</summary>
     public static BackupRecord? ReadBackup(string unit, string? text) =>
         TryRead(text, Default.BackupRecord) is { IsWhole: true } record && record.Unit == unit ? record : null;
+
+    public static string WriteClusterBackup(ClusterBackupState state) => JsonSerializer.Serialize(state, Default.ClusterBackupState);
 
     public static string WriteBackup(BackupRecord changed) =>
         JsonSerializer.Serialize(changed with { Revision = changed.Revision + 1 }, Default.BackupRecord);

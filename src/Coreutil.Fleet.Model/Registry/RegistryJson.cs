@@ -330,10 +330,17 @@ public static class RegistryJson
     {
         json.WriteString("publicIP", host.PublicIp);
         json.WriteString("hostName", host.Name);
+        if (host.IsForgotten)
+        {
+            json.WriteBoolean("forgotten", true);
+        }
     });
 
     public static KnownHost? ReadHost(string text) =>
-        Read(text, root => new KnownHost(Text(root, "publicIP") ?? "", ForeignName.Clean(Text(root, "hostName"))));
+        Read(text, root => new KnownHost(Text(root, "publicIP") ?? "", ForeignName.Clean(Text(root, "hostName")))
+        {
+            IsForgotten = root.TryGetProperty("forgotten", out var forgotten) && forgotten.GetBoolean(),
+        });
 
     public static string WriteLease(string machineId, int version, RegistryLayout? layout) => Write(json =>
     {
@@ -399,6 +406,12 @@ public static class RegistryJson
             json.WriteRawValue(OperationJson.WritePreparations(assignment.Preparations));
         }
 
+        if (!assignment.Copies.IsEmpty)
+        {
+            json.WritePropertyName("copies");
+            JsonSerializer.Serialize(json, assignment.Copies, OperationJson.Default.RecordedCopies);
+        }
+
         if (assignment.Disk is { } disk)
         {
             json.WriteString("disk", disk);
@@ -417,6 +430,7 @@ public static class RegistryJson
         Leaving = ReadNames(root, "leaving") ?? [],
         Finished = ReadNames(root, "finished") ?? [],
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
+        Copies = root.TryGetProperty("copies", out var copies) ? copies.Deserialize(OperationJson.Default.RecordedCopies) : [],
         Disk = Text(root, "disk"),
         Epoch = Text(root, "epoch"),
     });

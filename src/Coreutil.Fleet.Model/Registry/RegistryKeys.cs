@@ -95,6 +95,11 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>The name of the secret with which the members give their backups to restic.</summary>
     public string ClusterBackup => $"{Root}/x-registry/backup-secret";
 
+    public string ClusterBackupState => $"{Root}/x-registry/backup-state";
+
+    /// <summary>The IDs of a restored cluster and its ancestors, with spaces between them.</summary>
+    public string Lineage => $"{Root}/x-registry/lineage";
+
     public string Secrets => $"{Root}/x-secrets";
 
     public string Secret(string name) => $"{Secrets}/{name}";

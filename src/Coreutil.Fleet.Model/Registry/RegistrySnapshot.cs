@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
@@ -60,6 +61,14 @@ public sealed record RegistrySnapshot
 
     /// <inheritdoc cref="RegistryKeys.ClusterBackup"/>
     public string? ClusterBackupSecret { get; init; }
+
+    public ClusterBackupState ClusterBackup { get; init; } = new();
+
+    /// <inheritdoc cref="RegistryKeys.Lineage"/>
+    public string? RestoredLineage { get; init; }
+
+    /// <summary>The ID of this cluster in its snapshots, and then those of its ancestors. The first ID comes from the epoch.</summary>
+    public string[] Lineage => RestoredLineage?.Split(' ') ?? (Epoch is null ? [] : [UnitText.HashOf(Epoch)[..SnapshotOwner.IdLength]]);
 
     /// <summary>The values of <see cref="RegistryKeys.DataMark"/> by machine.</summary>
     public ImmutableSortedDictionary<string, string> DataMarks { get; init; } = Sorted<string>();
@@ -217,7 +226,11 @@ public sealed record AbsentMachine(bool IsGone, bool HasNotes, TimeSpan Hold = d
 }
 
 /// <summary>The address and the host name of a machine. An unknown text is empty.</summary>
-public sealed record KnownHost(string PublicIp, string Name);
+public sealed record KnownHost(string PublicIp, string Name)
+{
+    /// <summary>A user has forgotten or removed the machine, which is more than a shutdown says. Its return replaces the record.</summary>
+    public bool IsForgotten { get; init; }
+}
 
 /// <summary>When and where a vanished machine was last seen.</summary>
 public sealed record LastSight(DateTimeOffset Time, string PublicIp);

@@ -289,14 +289,18 @@ internal sealed class RegistryView
             Data = data,
             DataMarks = dataMarks.ToImmutable(),
             Backups = backups.ToImmutable(),
-            ClusterBackupSecret = _branches.GetValueOrDefault(new("x-registry", "backup-secret"))?.GetValueOrDefault("").Value,
+            ClusterBackupSecret = ValueOf("backup-secret"),
+            ClusterBackup = OperationJson.TryRead(ValueOf("backup-state"), OperationJson.Default.ClusterBackupState) ?? new(),
+            RestoredLineage = ValueOf("lineage"),
             Move = move,
             Deployments = deployments,
-            Epoch = _branches.GetValueOrDefault(new("x-registry", "epoch"))?.GetValueOrDefault("").Value,
+            Epoch = ValueOf("epoch"),
             IsSettling = _branches.GetValueOrDefault(new("x-registry", "settling")) is { Count: > 0 }
                 || _branches.GetValueOrDefault(new("x-registry", "unsettled")) is { Count: > 0 },
             Layout = registered == _snapshot.Machines ? _snapshot.Layout : RegistryLayouts.Select([.. registered.Values]),
         };
+
+        string? ValueOf(string name) => _branches.GetValueOrDefault(new("x-registry", name))?.GetValueOrDefault("").Value;
     }
 
     private static Deployment ReadDeployment(int number, Dictionary<string, MirroredKey> leaves)

@@ -14,6 +14,7 @@ public sealed partial class ResticAccess
     private const int LongestError = 400;
 
     private readonly Dictionary<string, string> _variables = new(StringComparer.Ordinal);
+    private readonly byte[] _value;
 
     /// <param name="name">A unit, or <c>cluster</c>.</param>
     /// <exception cref="InvalidDataException">The value is unusable.</exception>
@@ -44,7 +45,7 @@ public sealed partial class ResticAccess
         }
 
         _variables[RepositoryVariable] = Join(top, name);
-        (Secret, Name) = (secret, name);
+        (Secret, Name, _value) = (secret, name, value);
     }
 
     public string Secret { get; }
@@ -56,10 +57,22 @@ public sealed partial class ResticAccess
     /// <summary>Null unless the repository is a directory.</summary>
     public string? Directory => _variables[RepositoryVariable] is ['/', ..] path ? path : null;
 
-    /// <summary>Null unless the repository would be lost with this machine.</summary>
-    public string? Warning => Directory is { } path && Room.DriveOf(path).DriveType != DriveType.Network
-        ? $"the repository {path} is on the same machine as the data, so you could lose both at once: choose a store elsewhere"
-        : null;
+    /// <summary>Null unless the repository or its password would be lost with this machine.</summary>
+    public string? Warning
+    {
+        get
+        {
+            if (Directory is { } path && Room.DriveOf(path).DriveType != DriveType.Network)
+            {
+                return $"the repository {path} is on the same machine as the data, so you could lose both at once: "
+                    + "choose a store elsewhere";
+            }
+
+            return _variables.Keys.FirstOrDefault(name => name is $"{PasswordVariable}_FILE" or $"{PasswordVariable}_COMMAND") is { } local
+                ? $"the secret {Secret} has {local}=, so its password is lost with this machine: write {PasswordVariable}= instead"
+                : null;
+        }
+    }
 
     /// <summary>Returns why no backup could work with a value, or null.</summary>
     public static string? WhyUnusable(string secret, byte[] value)
@@ -74,6 +87,9 @@ public sealed partial class ResticAccess
             return $"the backups could not use this value: {unusable.Message}";
         }
     }
+
+    /// <summary>Returns the access to another repository below the same secret.</summary>
+    public ResticAccess Beside(string name) => new(Secret, _value, name);
 
     public bool SharesPassword(ResticAccess other) =>
         _variables.GetValueOrDefault(PasswordVariable) is [_, ..] own && own == other._variables.GetValueOrDefault(PasswordVariable);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -35,12 +36,18 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
             [.. wanted.Where(pair => !IsTold(snapshot.Assignments.GetValueOrDefault(pair.Key)?.Orders, pair.Value))],
             [.. byPresence[false].Where(id => snapshot.Assignments.TryGetValue(id, out var told) && IsOutdated(id, told.Orders, after))]);
 
-        Assignment OrdersOf(string id) => OrdersFor(id, UnitsOn(id, board, after), registry.StatesOn(id), snapshot.Epoch) with
+        Assignment OrdersOf(string id)
         {
-            IsStandby = standbys.Contains(id),
-            Disk = snapshot.Machines[id].Disk,
-            Preparations = [.. preparations[id]],
-        };
+            var units = UnitsOn(id, board, after);
+            var copies = units.SelectMany(job => RecordedCopy.Of(job, id, after.Data));
+            return OrdersFor(id, units, registry.StatesOn(id), snapshot.Epoch) with
+            {
+                IsStandby = standbys.Contains(id),
+                Disk = snapshot.Machines[id].Disk,
+                Preparations = [.. preparations[id]],
+                Copies = [.. copies.OrderBy(copy => copy.Unit, StringComparer.Ordinal)],
+            };
+        }
     }
 
     public static IEnumerable<string> StandbysOf(RegistrySnapshot snapshot) =>
@@ -94,5 +101,5 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     private static bool IsTold(Assignment? told, Assignment wanted) =>
         told is not null && (told.IsStandby, told.Epoch, told.Disk) == (wanted.IsStandby, wanted.Epoch, wanted.Disk)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
-        && told.Units.SequenceEqual(wanted.Units) && wanted.Leaving.All(told.Leaving.Contains);
+        && told.Units.SequenceEqual(wanted.Units) && told.Copies.SequenceEqual(wanted.Copies) && wanted.Leaving.All(told.Leaving.Contains);
 }

@@ -47,6 +47,9 @@ public sealed record ClusterState(
 
     public ImmutableSortedDictionary<string, BackupRecord> Backups { get; init; } = RegistrySnapshot.Empty.Backups;
 
+    /// <inheritdoc cref="RegistrySnapshot.Lineage"/>
+    public string[] Lineage { get; init; } = [];
+
     /// <summary>The backups, verifications, restores and moves that are under way.</summary>
     public ImmutableArray<DataRun> DataRuns { get; init; } = [];
 
@@ -72,6 +75,7 @@ public sealed record ClusterState(
             Lost = snapshot.LostMachines,
             Data = snapshot.Data,
             Backups = snapshot.Backups,
+            Lineage = snapshot.Lineage,
             DataRuns = RunsOf(snapshot),
             Hosts = snapshot.Hosts,
             Drains = snapshot.Drains,
@@ -140,7 +144,8 @@ public sealed record ClusterState(
     public SupplyNote? NoteOf(Job job, string? machineId)
     {
         var note = machineId is null ? null : SupplyNotes.GetValueOrDefault(job.Name)?.GetValueOrDefault(machineId);
-        return note?.Hash == job.Version.On(machineId ?? "") ? note : null;
+        bool isOverruled = note?.Vanished is { } copy && !RecordedCopy.Of(job, machineId!, Data).Contains(copy);
+        return note?.Hash == job.Version.On(machineId ?? "") && !isOverruled ? note : null;
     }
 
     /// <summary>Returns the run as a user should see it. Only a machine that starts the unit records that a run is lost.</summary>

@@ -120,7 +120,8 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         // Services that ran apart before there was a record each have their own data, which must not be mixed.
         bool isFound = role == DataRole.Owner && !_before.Overlapping(place).Any() && State.StateOf(job, machineId) is not null;
         var standing = isFound ? DataStanding.Current : view.StandingOn(machineId);
-        use = use with { Standing = standing, HasReturned = earlier is { IsUnchosen: true } };
+        long stamp = State.Data.Find(place)?.StampOn(machineId) ?? now.ToUnixTimeMilliseconds();
+        use = use with { Standing = standing, HasReturned = earlier is { IsUnchosen: true }, Stamp = stamp };
         var others = uses.Where(other => other != earlier && !IsPredecessor(other, use));
         Set(place, [.. others.Select(other => IsLeft(other) ? other with { Standing = DataStanding.Older } : other), use]);
 

@@ -40,12 +40,12 @@ public static class DataTexts
             : $"{wait}; let that machine take it, {choice}, or start empty with 'fleetctl data use --empty {unit}'";
     }
 
-    /// <summary>Returns null unless the job is strict, and its machine does not answer.</summary>
+    /// <summary>Returns null unless the job is strict, and its machine does not answer or has lost its files.</summary>
     public static string? FindStuck(Job job, ClusterState state)
     {
         if (job.TargetMachine is not { } machineId || state.Machines.ContainsKey(machineId))
         {
-            return null;
+            return state.NoteOf(job, job.TargetMachine) is { Vanished: not null } note ? note.Text : null;
         }
 
         var view = Array.Find(DataView.Of(job, state), one => one.IsStrict && one.Homes.Contains(machineId));

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Text;
+using Coreutil.Core.CommandLine;
 using Setting = Coreutil.Fleet.Settings.FleetConfigReader.Setting;
 
 namespace Coreutil.Fleet.Settings;
@@ -44,6 +45,21 @@ public sealed record IngressConfig
     /// <summary>Returns a warning about the flags that were given to a machine without an ingress, or null.</summary>
     public static string? FindUnused(IReadOnlyDictionary<string, string> flags) =>
         flags.Keys.Where(name => name != "ingress").Select(name => $"--{name.Replace('_', '-')} needs --ingress").FirstOrDefault();
+
+    /// <summary>Returns the options of a command line that turns on such an ingress.</summary>
+    public string FormatOptions()
+    {
+        string?[] options =
+        [
+            "--ingress",
+            Ports == new IngressConfig().Ports ? null : $"--ingress-ports={Ports.Http},{Ports.Https}",
+            TrustedProxies.IsEmpty ? null : $"--ingress-trusted-proxies={string.Join(',', TrustedProxies)}",
+            LogsRequests ? "--ingress-log" : null,
+            AcmeEmail is null ? null : $"--acme-email={AcmeEmail}",
+            AcmeUrl is null ? null : $"--acme-url={AcmeUrl.OriginalString}",
+        ];
+        return ShellWord.Join(options.OfType<string>());
+    }
 
     /// <summary>Returns a warning if the CA is Let's Encrypt and will refuse the contact, or null. Other CAs have other rules.</summary>
     public string? FindRefusedContact()

@@ -20,7 +20,7 @@ internal static class DataCommand
         CreateForget(session),
         BackupCommands.CreateBackup(session),
         BackupCommands.CreateVerify(session),
-        BackupCommands.CreateRestore(session),
+        new DataRestoreCommand(session).Create(),
         BackupCommands.CreateMove(session),
         BackupCommands.CreateAbort(session),
     };

@@ -24,6 +24,8 @@ internal sealed class DataNames(IFleetApi api, string? app, DataCopy[] copies, M
         return new(api, app, Array.FindAll(all, copy => own.Contains(copy.Data)), new(known.Concat(recorded)));
     }
 
+    public static bool HasBackup(UnitEntry unit) => XFleetRequirements.Read(unit.Name, unit.File).Application.Backup is not null;
+
     /// <summary>Returns all copies of the data that a word means by its name or by a user.</summary>
     public DataCopy[] Select(string word)
     {

@@ -3,8 +3,10 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Data;
@@ -25,6 +27,11 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
     /// <exception cref="FleetApiException">The run is refused, or has failed.</exception>
     public async Task RunAsync(DataRequest request)
     {
+        if (request.Options != DataOptions.None)
+        {
+            await new FleetdRevision(api).RequireAsync(Revisions.Release06, "this option", cancel);
+        }
+
         var run = await BeginAsync(request);
         if (run.Steps.Length == 0 && request.MachineId is not null)
         {
@@ -100,6 +107,11 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
         {
             await context.Error.WriteLineAsync($"WARNING: {warning}");
         }
+
+        foreach (string note in (step.Result?.Notes ?? []).Where(_warned.Add))
+        {
+            await context.Error.WriteLineAsync($"Note: {note}");
+        }
     }
 
     private IEnumerable<string> Describe(DataRun run, DataStep step)
@@ -107,11 +119,13 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
         string machine = Legend(step.Machine);
         if (step.Result?.Snapshot is { } snapshot)
         {
-            return [Describe(step, snapshot, machine)];
+            string line = Describe(step, snapshot, machine, run.Request.Options);
+            return run.Request.Options.Repairs ? [line, $"The repository of {step.Unit} has passed the check of all its data."] : [line];
         }
 
         return step.Action switch
         {
+            DataAction.Verify => [$"The repository of {step.Unit} has passed its check."],
             DataAction.Stop when step.Result is { Warnings: [] } => [$"Took {string.Join(", ", run.Units)} off {machine}"],
             DataAction.Install => (step.Result?.SetAside ?? []).Select(path => $"Set the earlier files aside in {path} on {machine}"),
             DataAction.Start when run.Request.Kind == DataRunKind.Move =>
@@ -122,7 +136,7 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
         };
     }
 
-    private string Describe(DataStep step, DataSnapshot snapshot, string machine)
+    private string Describe(DataStep step, DataSnapshot snapshot, string machine, DataOptions options)
     {
         string size = snapshot.Bytes switch
         {
@@ -136,6 +150,8 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
         {
             DataAction.Check => $"{machine} can read the snapshot {snapshot.Id}, and has room for it",
             DataAction.Download => $"Downloaded the snapshot {content}, made {age}, to {machine}",
+            DataAction.Verify when options.Path is { } path =>
+                $"Fetched {path} from the snapshot {snapshot.Id}, made {age}, into {options.Into} on {machine}",
             DataAction.Verify => $"The snapshot {content}, made {age}, matches its manifest.",
             _ when snapshot.Pause > TimeSpan.Zero => $"Saved {step.Unit} as the snapshot {content}, with a pause of {PauseOf(snapshot)}",
             _ => $"Saved {step.Unit} as the snapshot {content}",
@@ -153,6 +169,11 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
         if (run.HasReached(DataAction.Switch))
         {
             return $"The new copy on {Legend(run.To)} is the current one, and stays so: see 'fleetctl why {run.Request.Unit}'.";
+        }
+
+        if (run.Request.Options.IsInPlace && run.HasReached(DataAction.Download))
+        {
+            return "The earlier files may be deleted already, so the unit waits until you run the restore again.";
         }
 
         if (run.HasReached(DataAction.Install) && run.From == run.To)

@@ -17,7 +17,7 @@ internal static class FirstBackups
         try
         {
             var units = files.Length == 0 ? [] : await api.ListUnitsAsync(cancel);
-            foreach (var unit in units.Where(unit => unit.MachineId is not null && IsDeployed(unit.Name)))
+            foreach (var unit in units.Where(unit => unit.MachineId is not null && IsDeployed(unit.Name) && DataNames.HasBackup(unit)))
             {
                 await (await AwaitAsync(api, unit.Name, pause, cancel) is { } report
                     ? SnapshotTable.WarnAsync(context, report)

@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Data;
@@ -22,11 +24,19 @@ internal static class SnapshotTable
     public static async Task AppendAsync(
         IFleetApi api, AppletContext context, ListCommand.Request request, DataCopy[] copies, CancellationToken cancel)
     {
-        var reports = request is { HasDefaultFields: true, HasNoLegend: false, IsJson: false } ? await ReadAsync(api, copies, cancel) : [];
+        bool isForPeople = request is { HasDefaultFields: true, HasNoLegend: false, IsJson: false };
+        var reports = isForPeople ? await ReadAsync(api, copies, cancel) : [];
         if (reports.Any(report => report.Snapshots.Length > 0))
         {
             await context.Out.WriteLineAsync();
             await PrintAsync(context, request, reports, request.Words.Count == 0 ? 1 : int.MaxValue, cancel);
+        }
+
+        // Scripts read the two tables, so the rest goes to standard error.
+        var lines = reports.Where(report => report.LastBackup is not null).Select(report => DescribeTimes(report, context.Time.GetUtcNow()));
+        foreach (string line in lines.Concat(isForPeople ? copies.SelectMany(DescribeAside) : []))
+        {
+            await context.Error.WriteLineAsync(line);
         }
 
         foreach (var report in reports)
@@ -42,11 +52,30 @@ internal static class SnapshotTable
             await context.Error.WriteLineAsync($"Note: {report.Unit} has no files to back up yet. fleet checks again within an hour.");
         }
 
-        foreach (string warning in report.Error is { } error ? [$"its last backup has failed: {error}"] : report.Warnings)
+        foreach (var other in report.Foreign)
+        {
+            await context.Error.WriteLineAsync(
+                $"Note: the repository of {report.Unit} also has snapshots of another cluster ({other.Origin}), "
+                + $"the last one from {TimeText.Timestamp(other.Time)}. fleet leaves them alone.");
+        }
+
+        string[] ofBackup = report.Error is { } error ? [$"its last backup has failed: {error}"] : report.Warnings;
+        foreach (string warning in ofBackup.Concat(report.Proof?.Error is { } fault ? [$"its last check has failed: {fault}"] : []))
         {
             await context.Error.WriteLineAsync($"WARNING: {report.Unit}: {warning}");
         }
     }
+
+    private static string DescribeTimes(BackupReport report, DateTimeOffset now)
+    {
+        string proof = report.Proof?.Passed is { } passed ? $"last proof {TimeText.Ago(now - passed)}" : "no proof yet";
+        return $"{report.Unit}: last backup {TimeText.Ago(now - report.LastBackup!.Value)}, {proof}";
+    }
+
+    private static IEnumerable<string> DescribeAside(DataCopy copy) =>
+        from aside in copy.SetAside ?? []
+        let size = aside.Value is { } bytes ? $" ({Resources.Size(bytes)})" : ""
+        select PlainText.Of($"Set aside on {MachineLegend.ShortId(copy.MachineId, isFull: false)}: {aside.Key}{size}");
 
     private static async Task<BackupReport[]> ReadAsync(IFleetApi api, DataCopy[] copies, CancellationToken cancel)
     {
@@ -67,6 +96,8 @@ internal static class SnapshotTable
             ["files"] = row => $"{row.Snapshot.Files}",
             ["pause"] = row => row.Snapshot.Pause > TimeSpan.Zero ? DataRuns.PauseOf(row.Snapshot) : "-",
             ["generation"] = row => $"{row.Snapshot.Generation}",
+            ["cluster"] = row => row.Snapshot.Origin,
+            ["proof"] = row => row.Proof is { } passed ? TimeText.Ago(now - passed) : "-",
         };
         var values = new Dictionary<string, Func<Row, JsonNode?>>
         {
@@ -75,11 +106,12 @@ internal static class SnapshotTable
             ["files"] = row => row.Snapshot.Files,
             ["pause"] = row => row.Snapshot.Pause.TotalSeconds,
             ["generation"] = row => row.Snapshot.Generation,
+            ["proof"] = row => row.Proof is { } passed ? ListCommand.OrNull(ListCommand.TimeText(passed)) : null,
         };
-        var rows = reports.SelectMany(report => report.Snapshots.Take(most).Select(snapshot => new Row(report.Unit, snapshot)));
+        var rows = reports.SelectMany(report => report.Snapshots.Take(most).Select(one => new Row(report.Unit, one, report.Proof?.Passed)));
         var chosen = request.HasDefaultFields ? request with { Fields = Fields } : request;
         return ListCommand.PrintAsync(context, chosen, columns, rows, cancel, values);
     }
 
-    private sealed record Row(string Unit, DataSnapshot Snapshot);
+    private sealed record Row(string Unit, DataSnapshot Snapshot, DateTimeOffset? Proof);
 }

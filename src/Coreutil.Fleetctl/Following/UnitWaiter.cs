@@ -232,10 +232,23 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
             if (waited >= nextExplanation)
             {
                 nextExplanation = waited + _explanationPeriod;
+                await (state == "launched" && unit is not null ? RefuseLackOfDataAsync(unit, cancel) : Task.CompletedTask);
                 told = await ExplainAsync(name, state, told, cancel);
             }
 
             await pause.TakeAsync(cancel);
+        }
+    }
+
+    /// <summary>Only the unit's machine can tell that its files have vanished, so that shows after the command's first look.</summary>
+    private async Task RefuseLackOfDataAsync(UnitEntry unit, CancellationToken cancel)
+    {
+        string name = unit.Name;
+        bool isStrict = XFleetRequirements.Read(name, unit.File).IsStrict;
+        var notices = isStrict ? await _turns.RunAsync(() => api.Data.ListDataNoticesAsync(cancel)) : [];
+        if (Array.Find(notices, notice => notice.Unit == name && notice.IsWaiting) is { } wait)
+        {
+            throw new UnitWaitException($"{name} {wait.Text}");
         }
     }
 

@@ -34,22 +34,53 @@ internal sealed class DataBackups(Bench bench, int megabytes) : IDisposable
             using var backups = new DataBackups(bench, megabytes);
             backups.Measure(mostRounds: megabytes == bench.Scale.DataMegabytes[0] ? int.MaxValue : 1);
         }
+
+        using var settled = new DataBackups(bench, bench.Scale.SettledMegabytes);
+        settled.MeasureFewChanges();
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
-    private void Measure(int mostRounds)
+    private Sandbox StartNode(string program)
     {
         File.WriteAllText($"{_root}/vault.env", $"RESTIC_REPOSITORY={_root}/store\nRESTIC_PASSWORD=benchmark\n");
         File.WriteAllText(
             $"{_root}/db.service",
-            "[Service]\nStateDirectory=db\nExecStart=/bin/sleep infinity\n[X-Fleet]\nBackup=vault\nBackupPause=1h\n");
+            $"[Service]\nStateDirectory=db\nExecStart={program}\n[X-Fleet]\nBackup=vault\nBackupPause=1h\n");
         Shell("mkdir -p lib/db; echo first >lib/db/first; restic init");
-        using var node = new Sandbox(
+        return new(
             bench, "sh", "-ec", Isolate, _root, Bench.Binary, "node", $"--data-dir={_root}/node", "--address=127.0.0.1");
+    }
+
+    private void Deploy(Sandbox node)
+    {
         node.Until("fleetd's API", () => bench.Succeeds([.. Fleetctl, "list-machines"]), pauseMilliseconds: 200);
         bench.Run([.. Fleetctl, "secret", "set", "vault", $"{_root}/vault.env"]);
         bench.Run([.. Fleetctl, "deploy", $"{_root}/db.service"]);
+    }
+
+    /// <summary>Ten files change again and again, so that the pause has to copy them.</summary>
+    private void MeasureFewChanges()
+    {
+        const int FileBytes = 100_000;
+        string split = $"split -b {FileBytes}";
+        using var node = StartNode($"/bin/sh -c 'cd /var/lib/db; while sleep 0.2; do head -c 1MB /dev/urandom | {split}; done'");
+        Deploy(node);
+        Shell($"cd lib/db; head -c {megabytes}MB /dev/urandom | {split} - settled; sync -f .; sleep 3");
+        string work = $"{megabytes:N0} MB in {megabytes * 1_000_000L / FileBytes:N0} files, ten changing: the pause";
+        foreach (var program in bench.Turns([_ours, _byHand], int.MaxValue))
+        {
+            Shell("rm -rf copy; sync -f .");
+            bench.Record(program, work, program == _ours ? MeasureBackup().Pause : Shell("cp -a lib/db copy"), "s");
+        }
+
+        node.Stop();
+    }
+
+    private void Measure(int mostRounds)
+    {
+        using var node = StartNode("/bin/sleep infinity");
+        Deploy(node);
         var fleetd = node.Processes.MaxBy(process => process.ResidentBytes)!;
         double idle = fleetd.ResidentBytes;
         foreach (var program in bench.Turns([_ours, _byHand], mostRounds))
@@ -67,10 +98,16 @@ internal sealed class DataBackups(Bench bench, int megabytes) : IDisposable
         node.Stop();
     }
 
-    private (double Pause, double Backup, double Restore) MeasureOurs()
+    private (double Pause, double Backup) MeasureBackup()
     {
         double backup = Time([.. Fleetctl, "data", "backup", "db"]);
         double pause = (double)JsonNode.Parse(bench.Run([.. Fleetctl, "data", "list", "--snapshots", "-o", "json"]))![0]!["pause"]!;
+        return (pause, backup);
+    }
+
+    private (double Pause, double Backup, double Restore) MeasureOurs()
+    {
+        var (pause, backup) = MeasureBackup();
         double restore = Time([.. Fleetctl, "data", "restore", "db"]);
 
         // The backup that follows a restore would otherwise fall into the next turn.

@@ -34,6 +34,7 @@ internal sealed record Scale
         ShippedFiles = 300,
         ShippedMegabytes = [2, 20],
         DataMegabytes = [20],
+        SettledMegabytes = 20,
         NodeServices = 3,
         NodeIdleSeconds = 1,
     };
@@ -94,6 +95,9 @@ internal sealed record Scale
     public int[] ShippedMegabytes { get; init; } = [200, 2_000];
 
     public int[] DataMegabytes { get; init; } = [500, 5_000];
+
+    /// <summary>The size of the data of which only a few files change.</summary>
+    public int SettledMegabytes { get; init; } = 2_000;
 
     public int NodeServices { get; init; } = 100;
 

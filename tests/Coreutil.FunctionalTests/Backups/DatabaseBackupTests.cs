@@ -54,9 +54,8 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
         await Task.WhenAll(first.CrashAsync(), second.CrashAsync());
         var recovery = Stopwatch.StartNew();
         await spare.TypeAsync("""
-            time (set -a; . ./cluster.env; restic -r $RESTIC_REPOSITORY/cluster restore latest --target /root/cluster)
-            time coreutil setup restore /root/cluster
-            time fleetctl data restore postgres --force
+            time coreutil setup restore --from cluster.env
+            time fleetctl data restore --lost
             """);
         await spare.UntilAsync("echo 'select 1;' | bank sql postgres");
         output.WriteLine($"The recovery took {recovery.Elapsed.TotalSeconds:0.0} s");
@@ -70,7 +69,9 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
     {
         string bank = $"{Published.Root}/tests/Coreutil.FunctionalTests/Backups/bank";
         var host = await BackupSite.BootAsync(network, number, $"{bank}:/usr/bin/bank");
-        await host.ShellAsync("systemctl stop mariadb");
+
+        // Only Docker's directory is not on the host's overlay, where the pause would copy everything.
+        await host.ShellAsync("systemctl stop mariadb; mkdir -p /var/lib/{docker/,}disk; mount --bind /var/lib/{docker/,}disk");
         return host;
     }
 
@@ -94,6 +95,7 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
 
             // The client ends with its first error, so it still has its first connection.
             await host.ShellAsync($"systemctl is-active {(database.Kind == "sqlite" ? "sqlite" : $"{database.Kind}-client")}");
+            await host.ShellAsync($"! find /var/lib/disk/{database.Kind}-copy -type l ! -lname '*-copy-log/*' | grep .");
             output.WriteLine($"{database.Kind}: {correct} of {rounds} copies are correct with BackupPause={pause}");
             return correct;
         }));
@@ -102,7 +104,8 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
     private static async Task StartAsync(NspawnHost host, string kind, string user, string pause)
     {
         await host.TypeAsync($"""
-            printf '%s\n' [Service] User={user} StateDirectory=%p RuntimeDirectory=%p 'ExecStart=/usr/bin/bank serve {kind} %p' \
+            printf '%s\n' [Service] User={user} StateDirectory=disk/%p StateDirectory=disk/%p-log RuntimeDirectory=%p \
+              'ExecStart=/usr/bin/bank serve {kind} %p' \
               KillMode=mixed KillSignal={(kind == "postgres" ? "SIGINT" : "SIGTERM")} TimeoutStopSec=10 \
               [X-Fleet] Sticky=true | tee {kind}-copy.service >{kind}.service
             printf '%s\n' Backup=vault BackupPause={pause} >>{kind}.service
@@ -124,7 +127,7 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
         var outcome = await host.RunAsync(
             $"""
             set -e
-            fleetctl stop {kind}-copy >/dev/null; rm -rf /var/lib/.fleet-data/{kind}-copy/old-*
+            fleetctl stop {kind}-copy >/dev/null; rm -rf /var/lib/disk/.fleet-data/{kind}-copy*/old-*
             fleetctl data backup {kind} >&2
             fleetctl data restore {kind}-copy --from {kind} >&2
             fleetctl start {kind}-copy >/dev/null

@@ -16,7 +16,7 @@ public sealed class VolumeMoveTests
         var (member, worker) = (hosts[0], hosts[1]);
         await Task.WhenAll(member.ShellAsync(EngineSetup.Docker), worker.ShellAsync(EngineSetup.Podman));
         await member.TypeAsync($"""
-            tar -C /image -c . | docker import - localhost/box
+            tar -C /image -c . | docker import -c 'VOLUME /extra' - localhost/box
             printf '%s\n' [Container] Image=localhost/box Volume=data:/data 'Exec=/busybox sh /count /data/log /busybox' \
               [X-Fleet] Backup=vault >db.container
             coreutil setup; {SetVault}
@@ -25,6 +25,9 @@ public sealed class VolumeMoveTests
             """);
         await worker.ShellAsync((await SetupTests.InviteAsync(member, 1, "--worker"))[0]);
 
+        await member.TypeAsync("fleetctl exec shop-db /busybox cp /count /extra/file");
+        await member.FailsAsync("fleetctl data move --app shop db n2", "would leave behind the image's volume /extra");
+        await member.TypeAsync("fleetctl exec shop-db /busybox rm /extra/file");
         Assert.Contains("with a pause of", await member.TypeAsync("time fleetctl data move --app shop db n2"), StringComparison.Ordinal);
         await AssertContinuesAsync(member, InDocker, worker, InPodman);
         Assert.Equal("8388608 0\n", await worker.ShellAsync($"stat -c '%s %b' {InPodman}.sparse"));

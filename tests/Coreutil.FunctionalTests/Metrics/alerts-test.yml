@@ -295,6 +295,7 @@ tests:
       - { series: 'fleet_alert{job="c",instance="a",name="DiskAlmostFull",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetBackupFailed",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetBackupOverdue",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetBackupCheckFailed",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitWaitsForData",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitAwayFromData",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetOperationHalted",subject="s"}', values: 1 stale }
@@ -308,6 +309,7 @@ tests:
           - { labels: '{alertname="DiskAlmostFull",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetBackupFailed",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetBackupOverdue",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetBackupCheckFailed",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitWaitsForData",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitAwayFromData",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetOperationHalted",job="c",subject="s"}', value: 1 }

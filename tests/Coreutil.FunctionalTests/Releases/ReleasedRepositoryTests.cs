@@ -45,13 +45,13 @@ public sealed class ReleasedRepositoryTests
 
         await host.TypeAsync("""
             cp -R /mnt/root/srv/repository /srv
-            RESTIC_PASSWORD=password-of-cluster restic -r /srv/repository/cluster restore latest --target cluster
-            ./coreutil setup restore --address 127.0.0.1 cluster
+            printf '%s\n' RESTIC_REPOSITORY=/srv/repository RESTIC_PASSWORD=password-of-cluster >cluster.env
+            ./coreutil setup restore --address 127.0.0.1 --from cluster.env | grep -F 'coreutil setup --ingress'
             ./coreutil setup --ingress
             """);
 
         await CompareSettingsAsync(data, host);
-        await host.TypeAsync($"fleetctl forget-machine {Worker}; fleetctl data restore --force --to $(cat /etc/machine-id) moved");
+        await host.TypeAsync($"fleetctl forget-machine {Worker}; fleetctl data restore --lost");
         Assert.Equal("after the move\n", await host.ShellAsync("cat /var/lib/moved/note"));
     }
 

@@ -37,6 +37,8 @@ internal sealed partial class NodeCluster : IUserCluster, IAsyncDisposable
 
     public string Folder => _directory.Path;
 
+    public string Store { get => field ?? $"{Folder}/vault"; init; }
+
     public string Programs => _starts.Programs;
 
     /// <summary>Each machine would need an engine of its own.</summary>

@@ -30,7 +30,7 @@ internal sealed class BackupMoves(UserSession session, UserOrders orders, IUserC
     private string WriteSecret()
     {
         string path = Path.Combine(cluster.Folder, "vault.env");
-        File.WriteAllText(path, $"RESTIC_REPOSITORY={cluster.Folder}/vault\nRESTIC_PASSWORD=opensesame\n");
+        File.WriteAllText(path, $"RESTIC_REPOSITORY={cluster.Store}\nRESTIC_PASSWORD=opensesame\n");
         return path;
     }
 

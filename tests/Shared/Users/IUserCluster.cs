@@ -12,6 +12,9 @@ internal interface IUserCluster
     /// <summary>The directory with a program for each <see cref="Behaviour"/>.</summary>
     string Programs { get; }
 
+    /// <summary>The directory with the repositories of the backups.</summary>
+    string Store => $"{Folder}/vault";
+
     bool HasContainers { get; }
 
     /// <summary>Runs fleetctl, and presses Ctrl-C after the timeout. Returns both of its outputs.</summary>

@@ -1,4 +1,5 @@
 using System.IO.Enumeration;
+using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 
@@ -31,6 +32,31 @@ public sealed class DataMeter(Func<EngineClient?> findEngine)
         }
     }
 
+    /// <summary>Returns the size of each earlier copy beside the data, by its path. Null: there is none, or it cannot be told.</summary>
+    public async Task<Dictionary<string, long?>?> MeasureAsideAsync(DataPlace place, CancellationToken cancel)
+    {
+        var sizes = new Dictionary<string, long?>();
+        try
+        {
+            string? path = await FindPathAsync(place, cancel);
+            foreach (string aside in path is null ? [] : await Task.Run(() => ListAside(path), cancel).WaitAsync(cancel))
+            {
+                sizes[aside] = await MeasureAsync(new(DataKind.Path, aside), cancel);
+            }
+
+            return sizes.Count > 0 ? sizes : null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or OperationCanceledException)
+        {
+            return null;
+        }
+
+        // DynamicUser= moves restored files to /var/lib/private, so both ends of a link can have earlier copies.
+        static string[] ListAside(string path) => new FileInfo(path) is { LinkTarget: not null } link
+            ? [.. FileTools.ListAside(path), .. FileTools.ListAside(link.ResolveLinkTarget(true)!.FullName.TrimEnd('/'))]
+            : FileTools.ListAside(path);
+    }
+
     /// <summary>Returns false for a missing or empty place, and null if this process cannot tell.</summary>
     public async Task<bool?> HasFilesAsync(DataPlace place, CancellationToken cancel)
     {
@@ -50,7 +76,7 @@ public sealed class DataMeter(Func<EngineClient?> findEngine)
             }
 
             string? path = await FindPathAsync(place, cancel);
-            return path is null ? null : await Task.Run(() => HasFiles(path) || HasPrivateFiles(place), cancel).WaitAsync(cancel);
+            return path is null ? null : await Task.Run(() => HasFiles(path, place), cancel).WaitAsync(cancel);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or OperationCanceledException)
         {
@@ -58,12 +84,9 @@ public sealed class DataMeter(Func<EngineClient?> findEngine)
         }
     }
 
-    private static bool HasFiles(string path) =>
-        Directory.Exists(path) ? Directory.EnumerateFileSystemEntries(path).Any() : File.Exists(path);
-
     /// <summary>With <c>DynamicUser=</c>, only the unit's first start links the directory into <c>/var/lib</c>.</summary>
-    private static bool HasPrivateFiles(DataPlace place) =>
-        place.Kind == DataKind.StateDirectory && HasFiles($"/var/lib/private/{place.Name}");
+    private static bool HasFiles(string path, DataPlace place) =>
+        FileTools.HasFiles(path) || (place.Kind == DataKind.StateDirectory && FileTools.HasFiles($"/var/lib/private/{place.Name}"));
 
     private static long Sum(string path, CancellationToken cancel)
     {
@@ -91,11 +114,6 @@ public sealed class DataMeter(Func<EngineClient?> findEngine)
             return lines.FirstOrDefault();
         }
 
-        return place switch
-        {
-            { Kind: DataKind.StateDirectory } => $"/var/lib/{place.Name}",
-            { Kind: DataKind.Path, Name: ['/', ..] } => place.Name,
-            _ => null,
-        };
+        return place.HostPath;
     }
 }

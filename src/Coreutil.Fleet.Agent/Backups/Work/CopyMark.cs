@@ -11,9 +11,17 @@ namespace Coreutil.Fleet.Backups.Work;
 /// copy that was begun anew or is outdated.
 /// </summary>
 /// <param name="Identities">By volume or directory: the result of <see cref="FileTools.IdentifyAsync"/>.</param>
-internal sealed record CopyMark(int Generation, Dictionary<string, string> Identities)
+/// <param name="Cluster">The cluster that has last saved or restored the copy.</param>
+internal sealed record CopyMark(int Generation, Dictionary<string, string> Identities, string? Cluster = null)
 {
-    public static string PathOf(WorkOrder order) => Path.Combine(order.StateDirectory, $"{UnitText.HashOf(order.Task.Unit)}.copy");
+    public static string PathOf(WorkOrder order, string? unit = null) =>
+        Path.Combine(order.StateDirectory, $"{UnitText.HashOf(unit ?? order.Task.Unit)}.copy");
+
+    /// <summary>Returns the latest mark that the data has got under any of these names.</summary>
+    public static CopyMark? Find(WorkOrder order, IEnumerable<string> units) =>
+        units.Select(unit => Read(PathOf(order, unit))).MaxBy(mark => mark?.Generation);
+
+    public static CopyMark? Find(WorkOrder order) => Find(order, order.Task.FormerUnits.Prepend(order.Task.Unit));
 
     /// <summary>A damaged file counts as none, so that a user decides.</summary>
     public static CopyMark? Read(string path)

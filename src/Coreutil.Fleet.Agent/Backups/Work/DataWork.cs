@@ -16,6 +16,7 @@ public sealed class DataWork(string directory, TimeProvider time)
 
     private readonly WorkFolder _folder = new(directory);
     private Restic? _restic;
+    private StoreCare? _care;
 
     internal string ResticProgram { get; init; } = Restic.Name;
 
@@ -42,12 +43,25 @@ public sealed class DataWork(string directory, TimeProvider time)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException or JsonException)
         {
-            result = new(PlainText.Of(failure.Message)) { Fault = (failure as DataFaultException)?.Fault ?? DataFault.Other };
+            var fault = failure as DataFaultException;
+            string error = PlainText.Of(failure.Message);
+            bool isOfProof = order.Task is { Action: DataAction.Verify, Options.Path: null } && failure is not NoSnapshotException;
+            result = new(error)
+            {
+                Fault = fault?.Fault ?? DataFault.Other,
+                ExceedsPause = fault is { ExceedsPause: true },
+                Check = isOfProof ? new(error, IsDamaged: _care is { Result.IsDamaged: true }) : null,
+            };
         }
 
         // The target of a move may see another directory under the repository's path.
-        bool isOwnList = order.Task is { Source: null, Action: not DataAction.Check };
-        return isOwnList ? result with { Snapshots = _restic?.Snapshots?.Take(DataResult.MostSnapshots).ToArray() } : result;
+        bool isOwnRepository = order.Task is { Source: null, Action: not DataAction.Check };
+        return !isOwnRepository ? result : result with
+        {
+            Snapshots = _restic?.Snapshots?.Take(DataResult.MostSnapshots).ToArray(),
+            Foreign = _restic?.Foreign?.Take(DataResult.MostSnapshots).ToArray(),
+            Check = result.Check ?? _care?.Result,
+        };
     }
 
     private async Task<DataResult> CarryOutAsync(WorkOrder order, FileTools files, CancellationToken cancel)
@@ -66,23 +80,53 @@ public sealed class DataWork(string directory, TimeProvider time)
 
         byte[] value = order.Secret ?? throw new IOException($"{task.Unit} has no Backup= any more");
         var access = new ResticAccess(task.Secret!, value, task.Source ?? task.Unit);
-        _restic = new(access, Path.Combine(order.StateDirectory, "cache"), time, cancel) { Program = ResticProgram };
+        _restic = new(access, Path.Combine(order.StateDirectory, "cache"), time, cancel) { Program = ResticProgram, Owner = task.Owner };
         if (task.Action == DataAction.Probe)
         {
             await _restic.OpenAsync(mayCreate: true);
             return new();
         }
 
+        if (task.Options.Path is not null)
+        {
+            return await new Extracting(task, _restic, new(time, CancellationToken.None)).RunAsync();
+        }
+
+        _care = StoreCare.For(task, _restic);
         try
         {
-            return task.Action is DataAction.Backup or DataAction.FinalBackup
-                ? await new Saving(order, _folder, _restic, time, cancel).RunAsync()
-                : await new Restoring(order, _restic, files).RunAsync();
+            if (task.Action is DataAction.Backup or DataAction.FinalBackup)
+            {
+                return await new Saving(order, _folder, _restic, time, cancel) { Care = _care }.RunAsync();
+            }
+
+            if (task.Options.IsSample)
+            {
+                await _restic.OpenAsync(mayCreate: false, creator: $"fleetctl data backup --force {task.Unit}");
+                return new(await _care.ProveAsync());
+            }
+
+            var restoring = new Restoring(order, _restic, files) { Care = _care };
+            return await (task.Action == DataAction.Verify ? VerifyAsync(restoring, _restic) : restoring.RunAsync());
         }
         finally
         {
             // A failure here must not hide the result. The next task tries again, and reports it.
             await files.RemoveBesideAsync(order.Paths[0], Scratch).EndAsync();
+        }
+    }
+
+    /// <summary>The snapshot decides the result. The check of the repository names the damaged file, or shows that it is mended.</summary>
+    private static async Task<DataResult> VerifyAsync(Restoring restoring, Restic restic)
+    {
+        try
+        {
+            var result = await restoring.RunAsync();
+            return await restoring.Care.ProveAsync() is { } error ? result with { Warnings = [.. result.Warnings, error] } : result;
+        }
+        catch (IOException failure) when (restoring.Care.Result is { IsDamaged: true } || restic.DamagedSnapshot is not null)
+        {
+            throw new IOException(await restoring.Care.ProveAsync() ?? failure.Message, failure);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Repositories;
@@ -7,22 +8,50 @@ namespace Coreutil.Fleet.Backups.Work;
 
 /// <param name="Bytes">The sum of the lengths of the regular files.</param>
 /// <param name="Allocated">The room that a copy takes.</param>
-internal readonly record struct Tally(long Files, long Bytes, long Allocated);
+/// <param name="Linked">The part of the bytes that further hard links repeat.</param>
+internal readonly record struct Tally(long Files, long Bytes, long Allocated, long Linked);
 
 /// <summary>Works on trees with GNU's programs, because these keep all attributes, and take names that are not UTF-8.</summary>
 internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
 {
+    /// <summary>Begins the name of each earlier copy in <see cref="SideOf"/>.</summary>
+    public const string AsidePrefix = "old-";
+
+    public const string SideName = ".fleet-data";
     private const int BlockSize = 512;
     private const int MostLinks = 40;
 
     /// <summary>Returns the directory for the scratch files and earlier copies of some data. It is on the same disk.</summary>
-    public static string SideOf(string path) => Path.Combine(Path.GetDirectoryName(path)!, ".fleet-data", Path.GetFileName(path));
+    public static string SideOf(string path) => Path.Combine(Path.GetDirectoryName(path)!, SideName, Path.GetFileName(path));
+
+    /// <summary>Returns the earlier copies that restores and moves have set aside.</summary>
+    public static string[] ListAside(string path) =>
+        Directory.Exists(SideOf(path)) ? [.. Directory.GetFileSystemEntries(SideOf(path), $"{AsidePrefix}*").Order()] : [];
+
+    /// <summary>True also for the directory itself.</summary>
+    public static bool IsIn(string path, string directory) => $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
+
+    /// <summary>False for a missing path, and for the top of an empty disk.</summary>
+    public static bool HasFiles(string path) => Directory.Exists(path)
+        ? Directory.EnumerateFileSystemEntries(path).Any(entry => Path.GetFileName(entry) != "lost+found")
+        : File.Exists(path);
+
+    /// <summary>Returns why the disk of the first path cannot take further bytes, or null.</summary>
+    public static string? FindLackOfRoom(string[] paths, long bytes)
+    {
+        string? lack = Room.FindLack(SideOf(paths[0]), bytes);
+        string aside = string.Join(' ', paths.SelectMany(ListAside));
+        return lack is null || aside.Length == 0 ? lack : $"{lack}, as by deleting the files that were set aside in {aside}";
+    }
+
+    public static MountEntry? MountOf(string path) =>
+        MountEntry.Read().Where(mount => mount.Contains(path)).OrderBy(mount => mount.Point.Length).LastOrDefault();
 
     /// <summary>Returns why a restore cannot rename the path, or null.</summary>
     public static string? WhyFixed(string path)
     {
         var points = MountEntry.Read().Select(entry => entry.Point);
-        return points.FirstOrDefault(point => $"{point}/".StartsWith($"{path}/", StringComparison.Ordinal)) is { } mount
+        return points.FirstOrDefault(point => IsIn(point, path)) is { } mount
             ? $"{mount} is a mount point, so a restore cannot replace it: mount the disk above the data"
             : null;
     }
@@ -66,7 +95,7 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         }
 
         // An overlay numbers its directories anew at each mount, so the inode counts only on a file system without times of birth.
-        string[] words = (await RunAsync("stat", "-c", "%i %.9W", path)).Split(' ');
+        string[] words = (await RunAsync("stat", "-Lc", "%i %.9W", path)).Split(' ');
         var (inode, birth) = (words[0], words[1]);
         return birth.StartsWith('0') ? inode : birth;
     }
@@ -74,7 +103,8 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     public async Task<Tally> CountAsync(string path)
     {
         var sum = default(Tally);
-        await new Tool("find", time).RunAsync([path, "-ignore_readdir_race", "-printf", @"%y %s %b\n"], Add, cancel);
+        var linked = new HashSet<string>();
+        await FindAsync([path, "-printf", @"%y %s %b %n %D:%i\0"], Add);
         return sum;
 
         void Add(string line)
@@ -82,9 +112,59 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
             string[] words = line.Split(' ');
             int files = words[0] == "f" ? 1 : 0;
             long bytes = files * long.Parse(words[1], CultureInfo.InvariantCulture);
-            long blocks = long.Parse(words[2], CultureInfo.InvariantCulture);
-            sum = new(sum.Files + files, sum.Bytes + bytes, sum.Allocated + (BlockSize * blocks));
+            long room = BlockSize * long.Parse(words[2], CultureInfo.InvariantCulture);
+            bool isRepeated = files == 1 && words[3] != "1" && !linked.Add(words[4]);
+            sum = sum with { Files = sum.Files + files, Bytes = sum.Bytes + bytes };
+            sum = isRepeated ? sum with { Linked = sum.Linked + bytes } : sum with { Allocated = sum.Allocated + room };
         }
+    }
+
+    /// <summary>Runs find on a tree whose entries may vanish meanwhile.</summary>
+    /// <param name="onRecord">Gets each piece of the output before a NUL. One character stands for one byte, so any name is exact.</param>
+    public async Task FindAsync(string[] arguments, Action<string> onRecord)
+    {
+        bool hasFailed = false;
+        try
+        {
+            await new Tool("find", time) { NoteError = IsFailure }.StreamAsync(arguments, ReadAsync, cancel);
+        }
+        catch (ToolException failure) when (failure.ExitCode == 1 && !hasFailed)
+        {
+            // All that still exists was listed.
+        }
+
+        bool IsFailure(string line) => hasFailed |= !line.EndsWith("No such file or directory", StringComparison.Ordinal);
+
+        async Task ReadAsync(StreamReader output)
+        {
+            byte[] buffer = new byte[32 << 10];
+            string rest = "";
+            while (await output.BaseStream.ReadAsync(buffer, cancel) is > 0 and var length)
+            {
+                string[] records = (rest + Encoding.Latin1.GetString(buffer, 0, length)).Split('\0');
+                Array.ForEach(records[..^1], onRecord);
+                rest = records[^1];
+            }
+        }
+    }
+
+    /// <summary>Turns a record of <see cref="FindAsync"/> into a text. Bytes that are not UTF-8 become U+FFFD.</summary>
+    public static string TextOf(string record) => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(record));
+
+    /// <summary>Returns the symbolic links of a tree, by their relative paths.</summary>
+    public async Task<(string Name, string Target)[]> ListLinksAsync(string path)
+    {
+        var records = new List<string>();
+        await FindAsync([path, "-type", "l", "-printf", @"%P\0%l\0"], record => records.Add(TextOf(record)));
+        return [.. records.Chunk(2).Select(pair => (pair[0], pair[1]))];
+    }
+
+    /// <summary>Runs a command in a directory, with names from <see cref="FindAsync"/> as its last arguments.</summary>
+    /// <param name="written">A path on the disk that must not fill up.</param>
+    public Task RunForAsync(List<string> names, string directory, string written, params string[] command)
+    {
+        var tool = WritingTo("xargs", written) with { Directory = directory, Input = Encoding.Latin1.GetBytes(string.Join('\0', names)) };
+        return names.Count == 0 ? Task.CompletedTask : tool.RunAsync(["-0", .. command, "--"], cancel);
     }
 
     /// <summary>Returns an entry that has changed since the time, or null. It ignores the stamps of a clock that was ahead.</summary>
@@ -119,11 +199,11 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     public Task CopyAsync(string from, string to) => WritingTo("cp", to).RunAsync(["-aT", "--reflink=auto", from, to], cancel);
 
     /// <summary>Renames a tree, or copies it to another disk.</summary>
-    public async Task MoveAsync(string from, string to, long bytes)
+    public async Task MoveAsync(string from, string to)
     {
         if ((await RunAsync("stat", "-c", "%d", from, Path.GetDirectoryName(to)!)).Split('\n').Distinct().Count() > 1)
         {
-            Room.Require(to, bytes);
+            Room.Require(to, (await CountAsync(from)).Allocated);
         }
 
         await WritingTo("mv", to).RunAsync(["-T", from, to], cancel);
@@ -136,16 +216,22 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         if (names.Select(name => Path.Combine(side, name)).Where(Path.Exists).ToArray() is [_, ..] present)
         {
             await RequireOwnAsync(Path.GetDirectoryName(side)!);
-
-            // Only root can empty a read-only directory.
-            if (!Environment.IsPrivilegedProcess)
-            {
-                await RunAsync("chmod", ["-R", "u+rwX", .. present]);
-            }
-
-            await RunAsync("rm", ["-rf", "--one-file-system", .. present]);
+            await RemoveAsync(present);
         }
     }
+
+    public async Task RemoveAsync(params string[] paths)
+    {
+        // Only root can empty a read-only directory.
+        if (!Environment.IsPrivilegedProcess)
+        {
+            await RunAsync("chmod", ["-R", "u+rwX", .. paths]);
+        }
+
+        await RunAsync("rm", ["-rf", "--one-file-system", .. paths]);
+    }
+
+    public Task<string> RunAsync(string program, params string[] arguments) => new Tool(program, time).RunAsync(arguments, cancel);
 
     private Tool WritingTo(string program, string path) =>
         new(program, time) { Guard = _ => Room.FindDanger(Path.GetDirectoryName(path)!) };
@@ -158,6 +244,4 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
             throw new IOException($"{path} belongs to the user {owner}, so fleet does not trust it: check it, and give it to root");
         }
     }
-
-    private Task<string> RunAsync(string program, params string[] arguments) => new Tool(program, time).RunAsync(arguments, cancel);
 }

@@ -24,7 +24,9 @@ internal sealed class Installing(WorkOrder order, FileTools files, DateTimeOffse
         }
 
         string[] aside = [.. open.Select(Replace).OfType<string>()];
-        (download with { Generation = order.Task.Generation }).Write(CopyMark.PathOf(order));
+        int former = CopyMark.Find(order, order.Task.FormerUnits)?.Generation ?? 0;
+        int generation = Math.Max(Math.Max(order.Task.Generation, download.Generation), former + 1);
+        (download with { Generation = generation }).Write(CopyMark.PathOf(order));
         return new() { SetAside = aside };
     }
 
@@ -40,7 +42,7 @@ internal sealed class Installing(WorkOrder order, FileTools files, DateTimeOffse
         }
         else if (Path.Exists(path))
         {
-            string name = now.UtcDateTime.ToString("'old-'yyyyMMdd'T'HHmmss.fff'Z'", CultureInfo.InvariantCulture);
+            string name = FileTools.AsidePrefix + now.UtcDateTime.ToString("yyyyMMdd'T'HHmmss.fff'Z'", CultureInfo.InvariantCulture);
             aside = Path.Combine(FileTools.SideOf(path), name);
             Directory.Move(path, aside);
         }

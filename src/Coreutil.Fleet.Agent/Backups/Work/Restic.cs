@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs.Backups;
@@ -15,18 +14,37 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     private const string SparseFlag = "--sparse";
     private const long CacheRoom = 100 << 20;
     private const long LeastProgress = 64 << 10;
+    private const int SomeFilesUnread = 3;
+    private const int MostLockAttempts = 12;
+    private static readonly TimeSpan _lockPause = TimeSpan.FromSeconds(5);
 
     public static bool IsInstalled => ProgramPath.TryFind(Name) is not null;
 
     public ResticAccess Access => access;
 
-    /// <summary>What the repository has as far as this object has seen, newest first. Null until it has been opened.</summary>
-    public DataSnapshot[]? Snapshots { get; private set; }
+    public SnapshotOwner Owner { get; init; } = new([]);
+
+    /// <summary>What the repository has from all clusters, as far as this object has seen, newest first.</summary>
+    public DataSnapshot[]? All { get; private set; }
+
+    /// <summary>The part of <see cref="All"/> that this cluster reads. Both are null until the repository has been opened.</summary>
+    public DataSnapshot[]? Snapshots => All is null ? null : Owner.SelectReadable(All);
+
+    /// <summary>The newest snapshot of each other cluster.</summary>
+    public DataSnapshot[]? Foreign => All?.Except(Snapshots!).DistinctBy(snapshot => snapshot.Cluster).ToArray();
+
+    /// <summary>The file of a snapshot that is not listed because it is damaged, or null.</summary>
+    public string? DamagedSnapshot { get; private set; }
 
     public string Program { get; init; } = Name;
 
     /// <summary>restic itself waits for ever for a silent store, while the unit of a move is down.</summary>
     internal TimeSpan StallTimeout { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>Those of the last command.</summary>
+    internal ResticErrors Errors { get; private set; } = new();
+
+    internal bool IsFull => Errors.IsFull || (access.Directory is { } local && Room.FindLack(local, bytes: 0) is not null);
 
     /// <summary>Returns <see cref="Snapshots"/>.</summary>
     /// <param name="creator">The command that creates a missing repository, for the error.</param>
@@ -34,7 +52,9 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     {
         try
         {
-            return Snapshots = SnapshotList.Parse(await NewTool().RunAsync(["snapshots", "--json", "--no-lock", CacheFlag], cancel));
+            All = SnapshotList.Parse(await NewTool().RunAsync(["snapshots", "--json", "--no-lock", CacheFlag], cancel));
+            DamagedSnapshot = Errors.CorruptFiles.FirstOrDefault();
+            return Snapshots!;
         }
         catch (ToolException failure)
         {
@@ -42,7 +62,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
             string? refusal = mayCreate ? await TryAsync("init") : failure.Message;
             if (refusal is null)
             {
-                return Snapshots = [];
+                return All = [];
             }
 
             bool mayBeMissing = failure.Message.Contains("unable to open config file", StringComparison.Ordinal);
@@ -59,86 +79,106 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
 
     /// <summary>Makes a snapshot in the opened repository, and returns it with its ID.</summary>
     /// <param name="rereads">False: restic trusts the times of the files, which a write through mmap leaves as they are.</param>
-    public async Task<DataSnapshot> SaveAsync(DataSnapshot planned, string directory, IEnumerable<string> paths, bool rereads)
+    /// <param name="isLive">The files may come and go meanwhile.</param>
+    public async Task<DataSnapshot> SaveAsync(
+        DataSnapshot planned, string directory, IEnumerable<string> paths, bool rereads, bool isLive = false)
     {
-        if (access.Directory is { } local)
-        {
-            Room.Require(local, planned.Bytes - planned.Holes);
-        }
-
-        string? id = null;
-        var tool = NewTool(access.Directory) with { Directory = directory };
+        planned = planned with { Cluster = Owner.Cluster, Ancestor = Owner.Lineage.ElementAtOrDefault(1) };
+        bool isGuest = All!.Any(snapshot => snapshot.Cluster is null && !Owner.Owns(snapshot));
         string comparison = !rereads && Snapshots is [var parent, ..] ? $"--parent={parent.Id}" : "--force";
-        string[] flags = ["--json", "--quiet", CacheFlag, comparison, $"--tag={SnapshotList.TagsOf(planned)}"];
+        string[] flags = ["--json", "--quiet", CacheFlag, comparison, $"--tag={SnapshotList.TagsOf(planned, isGuest)}"];
+        string? id = null;
         try
         {
-            string[] arguments = ["backup", .. flags, "--", .. paths];
-            await UnlockingAsync(() => tool.RunAsync(arguments, line => id ??= Field(line, "snapshot_id"), cancel));
+            await UnlockingAsync(() => (NewTool(access.Directory) with { Directory = directory }).RunAsync(
+                ["backup", .. flags, "--", .. paths], line => id ??= ResticErrors.Field(line, "snapshot_id"), cancel));
         }
-        catch (ToolException) when (id is not null)
+        catch (ToolException failure) when (id is not null)
         {
             // restic also makes a snapshot if it could not read all files.
-            await ForgetAsync(id);
-            throw;
+            bool lacksOnlyVanished = failure.ExitCode == SomeFilesUnread && Errors is { HasVanishedFiles: true, HasUnreadFiles: false };
+            if (!isLive || !lacksOnlyVanished)
+            {
+                await ForgetAsync([id]);
+                throw;
+            }
         }
 
         var saved = planned with { Id = SnapshotList.Shorten(id ?? throw new IOException("restic did not report a snapshot ID")) };
-        Snapshots = [saved, .. Snapshots!];
+        All = [saved, .. All!];
         return saved;
     }
 
-    /// <summary>Removes the snapshots that have expired. Returns a warning if that fails, because the backup itself is good.</summary>
-    public async Task<string?> ExpireAsync(TimeSpan keep)
+    /// <summary>Removes this cluster's expired snapshots. Returns a warning if that fails, because the backup itself is good.</summary>
+    /// <param name="overrides">The time also counts for the snapshots that were made with a longer one.</param>
+    public async Task<string?> ExpireAsync(TimeSpan keep, bool overrides = false)
     {
-        var expired = SnapshotList.FindExpired(Snapshots!, time.GetUtcNow() - keep);
-        if (expired.Length > 0 && await TryAsync(["forget", "--prune", .. expired.Select(snapshot => snapshot.Id)]) is { } error)
+        var expired = SnapshotList.FindExpired([.. Snapshots!.Where(Owner.Owns)], time.GetUtcNow(), keep, overrides);
+        if (expired.Length == 0 || await ForgetAsync([.. expired.Select(snapshot => snapshot.Id)], "--prune") is not { } error)
         {
-            return $"the expired snapshots stay until the next backup: {error}";
+            return null;
         }
 
-        Snapshots = [.. Snapshots!.Except(expired)];
-        return null;
+        return Errors.RefusesDeletion
+            ? $"the expired snapshots stay, because {error}: let the login delete, or give a unit BackupKeep={BackupSettings.Infinity}"
+            : $"the expired snapshots stay until the next backup: {error}";
     }
 
-    /// <summary>Takes a bad snapshot back. A failure of that must not hide why it is bad.</summary>
-    internal async Task ForgetAsync(string id)
-    {
-        if (await TryAsync("forget", id) is null)
-        {
-            Snapshots = Array.FindAll(Snapshots!, snapshot => snapshot.Id != id);
-        }
-    }
-
-    internal Task<string> ReadAsync(DataSnapshot snapshot, string file) =>
+    public Task<string> ReadAsync(DataSnapshot snapshot, string file) =>
         NewTool().RunAsync(["dump", "--no-lock", "--quiet", CacheFlag, snapshot.Id, $"/{file}"], cancel);
+
+    /// <summary>It begins with an empty cache in the target, because the machine's own would hide what the store has lost.</summary>
+    /// <param name="only">The paths in the snapshot that are wanted. Empty: all.</param>
+    public Task RestoreAsync(DataSnapshot snapshot, string target, bool makesHoles, params string[] only)
+    {
+        string[] flags = ["--no-lock", "--quiet", "--verify", $"--cache-dir={target}/.restic-cache", $"--target={target}"];
+        string[] sparse = makesHoles ? [SparseFlag] : [];
+        var filters = only.Select(path => $"--include={string.Concat(path.Select(Escape))}");
+        return NewTool(target).RunAsync(["restore", .. flags, .. sparse, .. filters, snapshot.Id], cancel);
+
+        static string Escape(char letter) => letter is '*' or '?' or '[' or '\\' ? $"\\{letter}" : $"{letter}";
+    }
+
+    /// <summary>Returns the driver for another repository below the same secret.</summary>
+    internal Restic Beside(string name) => new(access.Beside(name), cache, time, cancel) { Program = Program, Owner = Owner };
+
+    /// <summary>Returns the error, or null.</summary>
+    internal async Task<string?> ForgetAsync(string[] ids, params string[] flags)
+    {
+        string? error = await TryAsync(["forget", .. flags, .. ids]);
+        if (Errors.RefusesDeletion)
+        {
+            return "the store is append-only";
+        }
+
+        All = Array.FindAll(All!, snapshot => error is not null || !ids.Contains(snapshot.Id));
+        return error;
+    }
+
+    /// <summary>Reads and checks all content of a snapshot from the store, and keeps none of it.</summary>
+    internal Task ReadThroughAsync(DataSnapshot snapshot) => NewTool().StreamAsync(
+        ["dump", "--no-lock", "--quiet", "--no-cache", snapshot.Id, "/"],
+        output => output.BaseStream.CopyToAsync(Stream.Null, cancel),
+        cancel);
+
+    /// <param name="onFile">Gets the path and the length of each regular file.</param>
+    internal Task ListFilesAsync(DataSnapshot snapshot, Action<string, long> onFile)
+    {
+        return NewTool().RunAsync(["ls", "--json", "--no-lock", CacheFlag, snapshot.Id], Note, cancel);
+
+        void Note(string line)
+        {
+            if (ResticErrors.Field(line, "type") == "file")
+            {
+                onFile(ResticErrors.Field(line, "path")!, long.Parse(ResticErrors.Field(line, "size") ?? "0", CultureInfo.InvariantCulture));
+            }
+        }
+    }
 
     internal async Task<bool> CanMakeHolesAsync() =>
         (await NewTool().RunAsync(["restore", "--help"], cancel)).Contains(SparseFlag, StringComparison.Ordinal);
 
-    /// <summary>It begins with an empty cache in the target, because the machine's own would hide what the store has lost.</summary>
-    internal Task RestoreAsync(DataSnapshot snapshot, string target, bool makesHoles)
-    {
-        string[] flags = ["--no-lock", "--quiet", "--verify", $"--cache-dir={target}/.restic-cache", $"--target={target}"];
-        string[] sparse = makesHoles ? [SparseFlag] : [];
-        return NewTool(target).RunAsync(["restore", .. flags, .. sparse, snapshot.Id], cancel);
-    }
-
     private string CacheFlag => Room.FindLack(cache, CacheRoom) is null ? $"--cache-dir={cache}" : "--no-cache";
-
-    /// <summary>Returns null unless the line is a JSON object with this text.</summary>
-    private static string? Field(string line, string name)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(line);
-            var root = json.RootElement;
-            return root.ValueKind == JsonValueKind.Object && root.TryGetProperty(name, out var text) ? $"{text}" : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
 
     /// <summary>Returns the bytes that a process has read and written, also on sockets. Null if the kernel does not count them.</summary>
     private static long? ReadTraffic(int pid) =>
@@ -147,7 +187,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
             : null;
 
     /// <summary>Returns the error, or null.</summary>
-    private async Task<string?> TryAsync(params string[] arguments)
+    internal async Task<string?> TryAsync(params string[] arguments)
     {
         try
         {
@@ -160,34 +200,55 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         }
     }
 
-    /// <summary>A killed restic leaves its lock. "unlock" removes only locks whose process is gone, or that are half an hour old.</summary>
+    /// <summary>
+    /// A killed restic leaves its lock. "unlock" removes only locks whose process is gone, or that are half an hour old. Any other lock is
+    /// awaited, because two clusters with one repository also have the same calendar.
+    /// </summary>
     private async Task UnlockingAsync(Func<Task> run)
     {
-        try
+        for (int attempt = 0; ; attempt++)
         {
-            await run();
+            try
+            {
+                await run();
+                return;
+            }
+            catch (ToolException busy) when (attempt < MostLockAttempts && busy.Message.Contains("already locked", StringComparison.Ordinal))
+            {
+                await Task.Delay(attempt == 0 ? TimeSpan.Zero : _lockPause, time, cancel);
+                await UnlockAsync();
+            }
+            catch (IOException) when (Errors is { RetriesInVain: true } errors)
+            {
+                await UnlockAsync();
+                Errors = errors;
+                throw;
+            }
         }
-        catch (ToolException failure) when (failure.Message.Contains("already locked", StringComparison.Ordinal))
-        {
-            await NewTool().RunAsync(["unlock", CacheFlag], cancel);
-            await run();
-        }
+
+        Task UnlockAsync() => NewTool().RunAsync(["unlock", CacheFlag], cancel);
     }
 
     /// <param name="written">A directory whose disk must not fill up.</param>
     private Tool NewTool(string? written = null)
     {
         var last = (Bytes: 0L, Stamp: time.GetTimestamp());
+        var errors = Errors = new();
         return new(Program, time)
         {
             Variables = access.Variables,
             Guard = pid => FindStall(pid) ?? (written is null ? null : Room.FindDanger(written)),
-            Explain = line =>
-                access.Redact((Field(line, "message") ?? line).Split('\n')[0].Replace("Fatal: ", "", StringComparison.Ordinal)),
+            NoteError = errors.Note,
+            Explain = line => access.Redact(ResticErrors.Explain(line)),
         };
 
         string? FindStall(int pid)
         {
+            if (errors.RetriesInVain)
+            {
+                return "the store refuses a file";
+            }
+
             long? bytes = ReadTraffic(pid);
             if (bytes is null || Math.Abs(bytes.Value - last.Bytes) >= LeastProgress)
             {

@@ -1,97 +1,112 @@
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs.Backups;
-using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Fleet.Backups.Work;
 
-/// <summary>Reads a snapshot into an empty directory, and compares it with its manifest. It never touches the unit's own files.</summary>
+/// <summary>Checks, verifies or downloads a snapshot. Only a restore in place touches the unit's own files.</summary>
 internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
 {
-    /// <summary>A small file takes a whole block.</summary>
-    private const int RoomPerFile = 4096;
-
     private readonly DataTask _task = order.Task;
     private readonly string _scratch = Path.Combine(FileTools.SideOf(order.Paths[0]), DataWork.Scratch);
 
+    public StoreCare Care { get; init; } = StoreCare.For(order.Task, restic);
+
     public async Task<DataResult> RunAsync()
     {
-        if (_task.Action != DataAction.Verify && order.Paths.Select(FileTools.WhyFixed).OfType<string>().FirstOrDefault() is { } mounted)
+        if (_task.Action != DataAction.Verify)
+        {
+            await RequireReplaceableAsync();
+        }
+
+        var choice = await SnapshotChoice.MakeAsync(_task, restic);
+        var reader = new SnapshotReader(choice.Restic, choice.Snapshot, _scratch, files);
+        var manifest = await Care.NotingDamageAsync(() => ReadAsync(reader, choice));
+        var entries = manifest.Match(_task);
+        string[] detached = _task.Action == DataAction.Download ? await StageAsync(reader, entries, choice.LastGeneration) : [];
+        string[] warnings = [.. choice.Warnings, .. FindWarnings(manifest, entries), .. detached];
+        var omissions = manifest.Omissions ?? (_task.Action == DataAction.Verify ? await new Omissions(order, files).FindAsync() : []);
+        return Omissions.AddTo(new() { Snapshot = choice.Snapshot, Warnings = warnings }, omissions);
+    }
+
+    private async Task RequireReplaceableAsync()
+    {
+        if (order.Paths.Select(FileTools.WhyFixed).OfType<string>().FirstOrDefault() is { } mounted)
         {
             throw new IOException(mounted);
         }
 
-        var snapshot = Choose(await restic.OpenAsync(mayCreate: false));
-
-        // restic makes a hole of all zeros, also of the room that a database has reserved. So only data that needs holes gets them.
-        bool makesHoles = snapshot.Holes > snapshot.Bytes / 2 && await restic.CanMakeHolesAsync();
-        long bytes = makesHoles ? snapshot.Bytes - snapshot.Holes : snapshot.Bytes;
-        Room.Require(_scratch, bytes + (snapshot.Files * RoomPerFile));
-        var manifest = _task.Action == DataAction.Check
-            ? Manifest.Parse(await restic.ReadAsync(snapshot, Manifest.FileName))
-            : await DownloadAsync(snapshot, makesHoles);
-        var entries = manifest.Match(_task.Data);
-        if (_task.Action == DataAction.Download)
+        // The mark knows an older copy also if the registry has forgotten it.
+        var known = CopyMark.Find(order)?.Identities;
+        foreach (var (key, path) in _task.Data.Zip(order.Paths).Where(place => _task.Bounds.NewData.Contains(place.First)))
         {
-            await StageAsync(entries);
-        }
-
-        return new() { Snapshot = snapshot, Warnings = [.. FindWarnings(manifest, entries)] };
-    }
-
-    private DataSnapshot Choose(DataSnapshot[] snapshots)
-    {
-        string unit = _task.Source ?? _task.Unit;
-        if (_task.Snapshot is not { } id)
-        {
-            return snapshots.FirstOrDefault() ?? throw new IOException($"{unit} has no snapshot: run 'fleetctl data backup {unit}'");
-        }
-
-        return Array.Find(snapshots, snapshot => snapshot.Id == SnapshotList.Shorten(id))
-            ?? throw new IOException($"the repository that this machine sees has no snapshot {id}: see 'fleetctl data list {unit}'");
-    }
-
-    private async Task<Manifest> DownloadAsync(DataSnapshot snapshot, bool makesHoles)
-    {
-        await files.CreateSideAsync(order.Paths[0]);
-        await restic.RestoreAsync(snapshot, _scratch, makesHoles);
-        var manifest = Manifest.Parse(await File.ReadAllTextAsync(await LocateAsync(Manifest.FileName)));
-        foreach (var entry in manifest.Entries)
-        {
-            var found = await files.CountAsync(await LocateAsync(entry.Path));
-            if (manifest.IsExact && (found.Files, found.Bytes) != (entry.Files, entry.Bytes))
+            if (FileTools.HasFiles(path) && await files.IdentifyAsync(path) != known?.GetValueOrDefault(key))
             {
                 throw new IOException(
-                    $"the snapshot {snapshot.Id} has {found.Files} files with {found.Bytes} bytes of {entry.Data}, and its manifest says "
-                    + $"{entry.Files} with {entry.Bytes}: choose another one with --snapshot");
+                    $"{path} has files that fleet does not know: choose another machine, "
+                    + "or give --force to 'fleetctl data move' or 'restore', which sets them aside");
             }
         }
-
-        return manifest;
     }
 
-    /// <summary>Whoever has the password can write a manifest, so its paths must not lead out of the download.</summary>
-    private async Task<string> LocateAsync(string inSnapshot)
+    private async Task<Manifest> ReadAsync(SnapshotReader reader, SnapshotChoice choice)
     {
-        string path = Path.Join(_scratch, inSnapshot.TrimStart('/'));
-        bool isInside = Path.Exists(path) && !path.Split('/').Contains("..") && await files.ResolveAsync(path) == path;
-        return isInside ? path : throw new IOException($"the snapshot lacks {inSnapshot}: choose another one with --snapshot");
+        bool isInPlace = _task.Options.IsInPlace;
+        string[] replaced = isInPlace ? ListReplaced(await reader.ReadManifestAsync()) : [];
+        string? lack = FileTools.FindLackOfRoom(order.Paths, await reader.EstimateRoomAsync() - await CountFreedAsync(replaced));
+        if (lack is not null && _task.Action != DataAction.Verify)
+        {
+            bool couldFree = _task.Action == DataAction.Download && !isInPlace && order.Paths.Any(FileTools.HasFiles);
+            throw new IOException(couldFree ? $"{lack}, or give up the present files with 'fleetctl data restore --in-place'" : lack);
+        }
+
+        if (lack is not null || (_task.Action == DataAction.Check && isInPlace))
+        {
+            return await reader.ReadThroughAsync();
+        }
+
+        if (_task.Action == DataAction.Check)
+        {
+            // A named snapshot comes from the move's first backup, which has checked the store.
+            await (_task.Snapshot is null && choice.Restic == restic ? Care.RequireWholeAsync(choice.Snapshot) : Task.CompletedTask);
+            return await reader.ReadManifestAsync();
+        }
+
+        await files.CreateSideAsync(order.Paths[0]);
+        await Task.WhenAll(replaced.Select(path => files.RemoveAsync(path)));
+        return await reader.DownloadAsync();
     }
 
-    /// <summary>Puts each directory on the disk of its destination, so that the installation only renames.</summary>
-    private async Task StageAsync(ManifestEntry?[] entries)
+    private string[] ListReplaced(Manifest manifest) =>
+        [.. order.Paths.Zip(manifest.Match(_task)).Where(pair => pair.Second is not null).Select(pair => pair.First).Where(Path.Exists)];
+
+    /// <summary>Only the files on the disk of the download make room for it.</summary>
+    private async Task<long> CountFreedAsync(string[] replaced)
+    {
+        var beside = replaced.Where(path => FileTools.MountOf(path)?.Device == FileTools.MountOf(_scratch)?.Device);
+        return (await Task.WhenAll(beside.Select(files.CountAsync))).Sum(tally => tally.Allocated);
+    }
+
+    /// <summary>Puts each directory on the disk of its destination, so that the installation only renames. Returns the warnings.</summary>
+    private async Task<string[]> StageAsync(SnapshotReader reader, ManifestEntry?[] entries, int lastGeneration)
     {
         var identities = new Dictionary<string, string>();
+        var warnings = new List<string>();
+        var detaching = new Detaching(order, entries, files);
         foreach (var (key, path, entry) in _task.Data.Zip(order.Paths, entries).Where(place => place.Third is not null))
         {
             string side = await files.CreateSideAsync(path);
             string staged = Path.Combine(side, DataWork.Staged);
-            await files.MoveAsync(await LocateAsync(entry!.Path), staged, entry.Bytes);
+            string tree = await reader.LocateAsync(entry!.Path);
+            warnings.AddRange(await detaching.RunAsync(entry, tree));
+            await files.MoveAsync(tree, staged);
             Disk.SyncFileSystemOf(side);
             identities[key] = (await files.IdentifyAsync(staged))!;
         }
 
-        new CopyMark(Generation: 0, identities).Write(Installing.ListOf(order));
+        int generation = _task.Source is null ? lastGeneration + 1 : 0;
+        new CopyMark(generation, identities, _task.Owner.Cluster).Write(Installing.ListOf(order));
+        return [.. warnings];
     }
 
     private IEnumerable<string> FindWarnings(Manifest manifest, ManifestEntry?[] entries)

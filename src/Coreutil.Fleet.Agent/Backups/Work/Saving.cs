@@ -1,15 +1,11 @@
 using System.Text.Json;
-using Coreutil.Core.Go;
 using Coreutil.Fleet.Containers.Images;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
-using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Fleet.Backups.Work;
 
-/// <summary>
-/// Makes one backup: freeze, copy, thaw, upload. The copy is what a crash would leave, so fleet needs no knowledge of databases. It is
-/// always whole, because the times of files do not show a write through mmap.
-/// </summary>
+/// <summary>Makes one backup: it judges the files, copies and uploads them, and lets old snapshots expire.</summary>
 internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, TimeProvider time, CancellationToken cancel)
 {
     /// <summary>A program may replace a few files all the time, as Redis does with its dump, but hardly this many.</summary>
@@ -17,6 +13,11 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
 
     private readonly DataTask _task = order.Task;
     private readonly FileTools _files = new(time, cancel);
+    private Omission[] _omissions = [];
+
+    public StoreCare Care { get; init; } = StoreCare.For(order.Task, restic);
+
+    public Func<string, bool> CanCopyLive { get; init; } = LiveCopy.IsProven;
 
     private string Advice => $"run 'fleetctl data restore {_task.Unit}', or {Acceptance}";
 
@@ -26,9 +27,17 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
 
     public async Task<DataResult> RunAsync()
     {
-        if (Array.Find(order.Paths, path => $"{restic.Access.Directory}/".StartsWith($"{path}/", StringComparison.Ordinal)) is { } outer)
+        if (Array.Find(order.Paths, path => FileTools.IsIn(restic.Access.Directory ?? "", path)) is { } outer)
         {
             throw new IOException($"the repository lies in {outer}, so it would back up itself: choose another one");
+        }
+
+        _omissions = await new Omissions(order, _files).FindAsync();
+        if (_task.Bounds.MustBeComplete && Array.FindAll(_omissions, one => one.HasData) is [_, ..] lost)
+        {
+            throw new IOException(
+                $"a move would leave behind {string.Join(", and ", lost.Select(one => one.Name))}: keep these files in a "
+                + $"StateDirectory= or Volume=, or move without them with 'fleetctl data move --force {_task.Unit} MACHINE'");
         }
 
         // The store is asked first, so that no unit pauses in vain.
@@ -39,21 +48,61 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         // A clock that was set back must not hide the new snapshot behind its predecessor.
         var now = time.GetUtcNow();
         var planned = new DataSnapshot("", newest?.Time >= now ? newest.Time.AddTicks(1) : now, generation, 0, 0, TimeSpan.Zero);
-        var saved = _task.Action == DataAction.Backup && _task.Pause > TimeSpan.Zero
-            ? await SaveCopyAsync(planned, tallies.Sum(tally => tally.Allocated))
-            : await UploadAsync(planned, folder.Location, order.Paths, tallies);
+        bool needsStillFiles = _task.Action == DataAction.FinalBackup || _task.Pause > TimeSpan.Zero;
+        bool copies = _task.Action == DataAction.Backup && needsStillFiles && HasRoomForCopy(tallies);
+        var saved = copies ? await SaveCopyAsync(planned) : await UploadAsync(planned, folder.Location, order.Paths, tallies);
 
         // A move would lose what an unknown writer adds, and the snapshot may be torn.
-        if (_task.Action == DataAction.FinalBackup && await _files.FindChangedAsync(order.Paths, now) is { } changed)
+        if (needsStillFiles && !copies && await _files.FindChangedAsync(order.Paths, now) is { } changed)
         {
-            await restic.ForgetAsync(saved.Id);
+            await restic.ForgetAsync([saved.Id]);
             throw new IOException($"{changed} has changed after the stop: let only units that name this data write it");
         }
 
-        // The unit of a final backup is down.
-        string? expiry = _task.Action == DataAction.Backup ? await restic.ExpireAsync(_task.Keep) : null;
-        string?[] warnings = [restic.Access.Warning, expiry, .. order.Paths.Select(FileTools.WhyFixed)];
-        return new() { Snapshot = saved, Warnings = [.. warnings.OfType<string>()] };
+        string?[] warnings =
+        [
+            restic.Access.Warning, await ExpireAsync(), .. order.Paths.Select(FileTools.WhyFixed),
+            .. _task.Data.Select(key => FindEmptied(key, saved)),
+        ];
+        return Omissions.AddTo(new() { Snapshot = saved, Warnings = [.. warnings.OfType<string>()] }, _omissions);
+    }
+
+    private static string HashOf(string key) => UnitText.HashOf(key)[..8];
+
+    /// <summary>The warning lasts as long as a snapshot of this copy has the files.</summary>
+    private string? FindEmptied(string key, DataSnapshot saved)
+    {
+        var last = Array.Find(restic.Snapshots!, one => one.Filled?.Split(':').Contains(HashOf(key)) == true);
+        return last != saved && last?.Generation == saved.Generation
+            ? $"{key} has been emptied: if that is a mistake, run 'fleetctl data restore {_task.Unit} --snapshot {last.Id}'"
+            : null;
+    }
+
+    /// <summary>Returns a warning, or null. The unit of a final backup is down, so that one spends no time here.</summary>
+    private async Task<string?> ExpireAsync()
+    {
+        if (_task.Action == DataAction.FinalBackup)
+        {
+            return null;
+        }
+
+        string? warning = Care.IsDamaged
+            ? $"no snapshot expires while the repository is damaged: see 'fleetctl data list {_task.Unit}'"
+            : await restic.ExpireAsync(_task.Keep, _task.Options.Expires);
+        return warning is not null && _task.Options.Expires ? throw new IOException(warning) : warning;
+    }
+
+    /// <summary>The files of stopped units are read in place if the disk is too small.</summary>
+    private bool HasRoomForCopy(Tally[] tallies)
+    {
+        long bytes = order.Paths.All(LiveCopy.MayShareBlocks) ? 0 : tallies.Sum(tally => tally.Allocated);
+        string? lack = FileTools.FindLackOfRoom(order.Paths, bytes);
+        if (lack is not null && order is not { Groups: [], FreezeError: null })
+        {
+            throw new DataFaultException(DataFault.NoCopy, $"{lack}, or stop the unit for a backup without a copy");
+        }
+
+        return lack is null;
     }
 
     private async Task<Tally[]> CountAsync(string[] paths, DataSnapshot? newest)
@@ -78,8 +127,14 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
     {
         string?[] identities = await Task.WhenAll(order.Paths.Select(_files.IdentifyAsync));
         var present = _task.Data.Zip(identities).ToDictionary(pair => pair.First, pair => pair.Second ?? "");
-        var mark = CopyMark.Read(CopyMark.PathOf(order));
+        var mark = CopyMark.Find(order);
         int generation = mark?.Generation ?? 1;
+        if (newest is not null && !restic.Owner.Owns(newest) && mark?.Cluster is { } cluster && cluster == restic.Owner.Cluster)
+        {
+            // An ancestor may still run. Its later generations do not outdate what this cluster has restored.
+            newest = newest with { Generation = generation - 1 };
+        }
+
         string? reason = newest is null ? null : CopyMark.WhyForeign(mark, present, newest);
         if (reason is null && newest?.Generation == generation && await HasBegunAnewAsync(newest, bytes))
         {
@@ -91,7 +146,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
             generation = _task.IsForced ? newest!.Generation + 1 : throw new IOException($"{reason}: {Advice}");
         }
 
-        new CopyMark(generation, present).Write(CopyMark.PathOf(order));
+        new CopyMark(generation, present, restic.Owner.Cluster).Write(CopyMark.PathOf(order));
         return generation;
     }
 
@@ -103,19 +158,18 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         return isDatabase && bytes < leastBytes && !await _files.HasOlderFileAsync(order.Paths, newest.Time);
     }
 
-    private async Task<DataSnapshot> SaveCopyAsync(DataSnapshot planned, long bytes)
+    private async Task<DataSnapshot> SaveCopyAsync(DataSnapshot planned)
     {
         string scratch = Path.Combine(FileTools.SideOf(order.Paths[0]), DataWork.Scratch);
         string[] names = Array.ConvertAll(_task.Data, key => $"{key.Split(':')[0]}/{key.Split(':', 2)[1].TrimStart('/')}");
         string[] copies = Array.ConvertAll(names, name => Path.Combine(scratch, name));
         try
         {
-            Room.Require(scratch, bytes);
             await _files.CreateSideAsync(order.Paths[0]);
             Array.ForEach(copies, copy => Directory.CreateDirectory(Path.GetDirectoryName(copy)!));
-            planned = planned with { Pause = await CopyFrozenAsync(copies) };
+            planned = planned with { Pause = await new PausedCopy(order, folder, CanCopyLive, time, cancel).RunAsync(copies) };
         }
-        catch (IOException failure)
+        catch (IOException failure) when (failure is not DataFaultException)
         {
             throw new DataFaultException(DataFault.NoCopy, failure.Message, failure);
         }
@@ -123,57 +177,54 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         return await UploadAsync(planned, scratch, names, await CountAsync(copies, restic.Snapshots!.FirstOrDefault()));
     }
 
-    /// <summary>Returns the length of the pause.</summary>
-    private async Task<TimeSpan> CopyFrozenAsync(string[] copies)
-    {
-        if (order.FreezeError is { } error)
-        {
-            throw new IOException(error);
-        }
-
-        using var limit = new CancellationTokenSource(order.Groups.Length > 0 ? _task.Pause : Timeout.InfiniteTimeSpan, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancel);
-        var (freezer, files) = (new Freezer(folder.FrozenFile), new FileTools(time, either.Token));
-        long begun = time.GetTimestamp();
-        try
-        {
-            await freezer.FreezeAsync(order.Groups, time, either.Token);
-            var frozenAt = time.GetUtcNow();
-            foreach (var (path, copy) in order.Paths.Zip(copies))
-            {
-                await files.CopyAsync(path, copy);
-            }
-
-            if (await files.FindChangedAsync(order.Paths, frozenAt) is { } changed)
-            {
-                throw new IOException($"{changed} has changed during the pause: let only units that name this data write it");
-            }
-
-            return order.Groups.All(Freezer.IsFrozen)
-                ? time.GetElapsedTime(begun)
-                : throw new IOException("a unit has ended or was thawed during the pause: try again");
-        }
-        catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
-        {
-            throw new IOException($"the copy takes longer than BackupPause={GoDuration.Format(_task.Pause)}: raise that limit", late);
-        }
-        finally
-        {
-            freezer.Thaw();
-        }
-    }
-
     /// <param name="paths">Absolute, or relative to the directory, which gets the manifest.</param>
     private async Task<DataSnapshot> UploadAsync(DataSnapshot planned, string directory, string[] paths, Tally[] tallies)
     {
         bool isExact = _task.Action == DataAction.FinalBackup || _task.Pause > TimeSpan.Zero;
-        var entries = tallies.Select((tally, index) => new ManifestEntry(_task.Data[index], paths[index], tally.Files, tally.Bytes));
-        var manifest = new Manifest(
-            _task.Unit, planned.Generation, MachineEngine.Processor, isExact, [.. entries], _task.UnitHash, _task.Image);
+        var entries = tallies.Select((one, index) => new ManifestEntry(_task.Data[index], paths[index], one.Files, one.Bytes)
+        {
+            Location = order.Paths[index],
+        });
+        var manifest = new Manifest(_task.Unit, planned.Generation, MachineEngine.Processor, isExact, [.. entries])
+        {
+            UnitHash = _task.UnitHash,
+            Image = _task.Image,
+            App = _task.App,
+            Omissions = _omissions,
+        };
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(manifest, WorkJson.Default.Manifest);
         await File.WriteAllBytesAsync(Path.Combine(directory, Manifest.FileName), json, cancel);
-        planned = planned with { Files = tallies.Sum(tally => tally.Files), Bytes = tallies.Sum(tally => tally.Bytes) };
-        planned = planned with { Holes = tallies.Sum(tally => Math.Max(0, tally.Bytes - tally.Allocated)) };
-        return await restic.SaveAsync(planned, directory, paths.Prepend(Manifest.FileName), rereads: isExact);
+
+        // The target of a move reads all of the final backup.
+        return await (_task.Action == DataAction.FinalBackup ? SaveAsync() : Care.SaveAsync(SaveOrMakeRoomAsync, _task.Options));
+
+        Task<DataSnapshot> SaveAsync() => restic.SaveAsync(
+            WithFacts(planned, tallies), directory, paths.Prepend(Manifest.FileName), isExact || _task.Options.Repairs, isLive: !isExact);
+
+        async Task<DataSnapshot> SaveOrMakeRoomAsync()
+        {
+            try
+            {
+                return await SaveAsync();
+            }
+            catch (IOException) when (!Care.IsDamaged && restic.IsFull)
+            {
+                // A full store would otherwise stay full. The prune also removes what this attempt has written.
+                await restic.ExpireAsync(_task.Keep, _task.Options.Expires);
+                await restic.TryAsync("prune");
+                throw;
+            }
+        }
     }
+
+    private DataSnapshot WithFacts(DataSnapshot planned, Tally[] tallies) => planned with
+    {
+        DataId = _task.DataId,
+        Keep = _task.Keep,
+        Files = tallies.Sum(tally => tally.Files),
+        Bytes = tallies.Sum(tally => tally.Bytes),
+        Linked = tallies.Sum(tally => tally.Linked),
+        Holes = tallies.Sum(tally => Math.Max(0, tally.Bytes - tally.Linked - tally.Allocated)),
+        Filled = string.Join(':', _task.Data.Where((_, index) => tallies[index].Bytes > 0).Select(HashOf)),
+    };
 }

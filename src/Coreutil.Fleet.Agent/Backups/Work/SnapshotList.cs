@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Jobs.Backups;
 
 namespace Coreutil.Fleet.Backups.Work;
@@ -8,15 +9,26 @@ namespace Coreutil.Fleet.Backups.Work;
 internal static class SnapshotList
 {
     private const int ShortId = 8;
+    private const string Generation = "generation";
+    private const string GuestGeneration = "guest-generation";
 
     /// <summary>A clock that is far ahead must not leave only one snapshot.</summary>
     private const int FewestKept = 3;
 
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortId)];
 
-    public static string TagsOf(DataSnapshot one) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"generation={one.Generation},time={one.Time:O},files={one.Files},bytes={one.Bytes},pause={one.Pause:c},holes={one.Holes}");
+    /// <param name="isGuest">Hides the snapshot from another cluster with release 0.5.0, which would restore and expire it.</param>
+    public static string TagsOf(DataSnapshot one, bool isGuest = false)
+    {
+        (string Name, object? Value)[] tags =
+        [
+            (isGuest ? GuestGeneration : Generation, one.Generation), ("time", one.Time.ToString("O", CultureInfo.InvariantCulture)),
+            ("files", one.Files), ("bytes", one.Bytes), ("pause", one.Pause), ("holes", one.Holes), ("linked", one.Linked),
+            ("filled", one.Filled), ("cluster", one.Cluster), ("ancestor", one.Ancestor), ("data", one.DataId),
+            ("keep", one.Keep == BackupSettings.Forever ? BackupSettings.Infinity : one.Keep),
+        ];
+        return string.Join(',', tags.Where(tag => tag.Value is not null).Select(tag => $"{tag.Name}={tag.Value}"));
+    }
 
     /// <summary>Returns the snapshots newest first. It leaves out those without the tags, which somebody else has made.</summary>
     public static DataSnapshot[] Parse(string json)
@@ -34,11 +46,18 @@ internal static class SnapshotList
     }
 
     /// <summary>A snapshot stays until its successor is old too, so the last one before a restore or a gap gets its whole time.</summary>
-    public static DataSnapshot[] FindExpired(DataSnapshot[] newestFirst, DateTimeOffset before)
+    /// <param name="overrides">False: the longer of <paramref name="keep"/> and the snapshot's own time counts.</param>
+    public static DataSnapshot[] FindExpired(DataSnapshot[] newestFirst, DateTimeOffset now, TimeSpan keep, bool overrides = false)
     {
-        return [.. newestFirst.Where(HasExpired)];
+        // The first snapshot after an upgrade tells the time with which the earlier ones were made.
+        var ofUntagged = Array.FindLast(newestFirst, snapshot => snapshot.Keep is not null)?.Keep ?? keep;
+        return [.. newestFirst.Where((one, index) => index >= FewestKept && HasExpired(one, successor: newestFirst[index - 1]))];
 
-        bool HasExpired(DataSnapshot one, int index) => index >= FewestKept && one.Time < before && newestFirst[index - 1].Time < before;
+        bool HasExpired(DataSnapshot one, DataSnapshot successor)
+        {
+            var age = now - (one.Time > successor.Time ? one.Time : successor.Time);
+            return age > keep && (overrides || age > (one.Keep ?? ofUntagged));
+        }
     }
 
     private static DataSnapshot? Read(JsonElement snapshot)
@@ -46,17 +65,24 @@ internal static class SnapshotList
         var culture = CultureInfo.InvariantCulture;
         try
         {
-            var pairs = snapshot.GetProperty("tags").EnumerateArray().Select(tag => $"{tag}".Split('=', 2));
+            var pairs = snapshot.GetProperty("tags").EnumerateArray().Select(tag => PlainText.Of($"{tag}").Split('=', 2));
             var tags = pairs.DistinctBy(pair => pair[0]).ToDictionary(pair => pair[0], pair => pair[^1]);
             return new(
                 Shorten($"{snapshot.GetProperty("id")}"),
                 DateTimeOffset.Parse(tags["time"], culture),
-                int.Parse(tags["generation"], culture),
+                int.Parse(tags.GetValueOrDefault(GuestGeneration) ?? tags[Generation], culture),
                 long.Parse(tags["files"], culture),
                 long.Parse(tags["bytes"], culture),
                 TimeSpan.Parse(tags["pause"], culture))
             {
                 Holes = long.Parse(tags.GetValueOrDefault("holes", "0"), culture),
+                Linked = long.Parse(tags.GetValueOrDefault("linked", "0"), culture),
+                Filled = tags.GetValueOrDefault("filled"),
+                Cluster = tags.GetValueOrDefault("cluster"),
+                Ancestor = tags.GetValueOrDefault("ancestor"),
+                DataId = tags.GetValueOrDefault("data"),
+                Keep = tags.TryGetValue("keep", out string? keep) ? ParseKeep(keep) : null,
+                Host = snapshot.TryGetProperty("hostname", out var host) ? PlainText.Of($"{host}") : null,
             };
         }
         catch (Exception foreign) when (foreign is KeyNotFoundException or FormatException or OverflowException)
@@ -64,4 +90,7 @@ internal static class SnapshotList
             return null;
         }
     }
+
+    private static TimeSpan ParseKeep(string text) =>
+        text == BackupSettings.Infinity ? BackupSettings.Forever : TimeSpan.Parse(text, CultureInfo.InvariantCulture);
 }

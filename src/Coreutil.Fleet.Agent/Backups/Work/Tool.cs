@@ -6,7 +6,10 @@ using Coreutil.Core.Tasks;
 namespace Coreutil.Fleet.Backups.Work;
 
 /// <summary>A program has ended with an error. The message has what it has said.</summary>
-internal sealed class ToolException(string message) : IOException(message);
+internal sealed class ToolException(string message, int exitCode) : IOException(message)
+{
+    public int ExitCode => exitCode;
+}
 
 /// <summary>Runs a program of the machine.</summary>
 internal sealed record Tool(string Program, TimeProvider Time)
@@ -23,16 +26,26 @@ internal sealed record Tool(string Program, TimeProvider Time)
     /// <summary>Turns a line of the program's errors into the text for a user.</summary>
     public Func<string, string> Explain { get; init; } = line => line;
 
-    /// <summary>A failure never waits for the end of the process, which a dead disk can block while a unit is frozen.</summary>
+    /// <summary>Gets each line of the program's errors, and returns false for one that cannot be the cause of a failure.</summary>
+    public Func<string, bool> NoteError { get; init; } = _ => true;
+
+    public byte[] Input { get; init; } = [];
+
     /// <param name="onLine">Gets each line of the output.</param>
-    public async Task RunAsync(IEnumerable<string> arguments, Action<string> onLine, CancellationToken cancel)
+    public Task RunAsync(IEnumerable<string> arguments, Action<string> onLine, CancellationToken cancel) =>
+        StreamAsync(arguments, output => ReadAsync(output, onLine, cancel), cancel);
+
+    /// <summary>A failure never waits for the end of the process, which a dead disk can block while a unit is frozen.</summary>
+    /// <param name="read">Reads the output to its end.</param>
+    public async Task StreamAsync(IEnumerable<string> arguments, Func<StreamReader, Task> read, CancellationToken cancel)
     {
         using var process = Start(arguments);
         using var output = process.StandardOutput;
         using var errors = process.StandardError;
-        process.StandardInput.Close();
         string? said = null;
-        var ended = Task.WhenAll(ReadAsync(output, onLine, cancel), ReadAsync(errors, NoteError, cancel), process.WaitForExitAsync(cancel));
+        var ended = Task.WhenAll(
+            WriteAsync(process.StandardInput.BaseStream, cancel), read(output), ReadAsync(errors, Note, cancel),
+            process.WaitForExitAsync(cancel));
         try
         {
             while (!ended.IsCompleted)
@@ -49,16 +62,23 @@ internal sealed record Tool(string Program, TimeProvider Time)
         }
         finally
         {
-            process.Kill();
+            process.Kill(entireProcessTree: !process.HasExited);
         }
 
         if (process.ExitCode != 0)
         {
-            throw new ToolException(said is null ? $"{Program} has ended with {process.ExitCode}" : $"{Program} says \"{Explain(said)}\"");
+            string message = said is null ? $"{Program} has ended with {process.ExitCode}" : $"{Program} says \"{Explain(said)}\"";
+            throw new ToolException(message, process.ExitCode);
         }
 
         // The first line has the cause, unless restic has only tried again after it.
-        void NoteError(string line) => said = said is null || line.Contains("Fatal: ", StringComparison.Ordinal) ? line : said;
+        void Note(string line)
+        {
+            if (NoteError(line) && (said is null || line.Contains("Fatal: ", StringComparison.Ordinal)))
+            {
+                said = line;
+            }
+        }
     }
 
     public async Task<string> RunAsync(IEnumerable<string> arguments, CancellationToken cancel)
@@ -73,6 +93,14 @@ internal sealed record Tool(string Program, TimeProvider Time)
         while (await reader.ReadLineAsync(cancel) is { } line)
         {
             onLine(line);
+        }
+    }
+
+    private async Task WriteAsync(Stream input, CancellationToken cancel)
+    {
+        await using (input)
+        {
+            await input.WriteAsync(Input, cancel);
         }
     }
 

@@ -18,6 +18,9 @@ internal sealed record WorkOrder(DataTask Task, string StateDirectory)
     /// <summary>Why one of these units cannot be frozen, or null.</summary>
     public string? FreezeError { get; init; }
 
+    /// <summary>By path in the container: the files of a volume that only the image declares, or null if they do not last.</summary>
+    public Dictionary<string, string?> ImageVolumes { get => field ?? []; init; }
+
     public byte[]? Secret { get; init; }
 
     /// <summary>The <c>PATH</c> of fleetd, in which it has found restic.</summary>
@@ -61,7 +64,13 @@ internal sealed record WorkFolder(string Location)
 internal sealed class DataFaultException(DataFault fault, string message, Exception? inner = null) : IOException(message, inner)
 {
     public DataFault Fault => fault;
+
+    /// <inheritdoc cref="DataResult.ExceedsPause"/>
+    public bool ExceedsPause { get; init; }
 }
+
+/// <summary>The command has asked for something that does not exist, which says nothing about the store.</summary>
+internal sealed class NoSnapshotException(string message) : IOException(message);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

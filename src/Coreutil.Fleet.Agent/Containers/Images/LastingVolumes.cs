@@ -29,6 +29,13 @@ public sealed class LastingVolumes(string directory)
         return [.. ImageVolumes.FindUnmounted(container, declared).Select(path => $"{Choose(unit, volumes, path, image)}:{path}")];
     }
 
+    /// <summary>Returns the volume that a unit has had last at a path of its image, or null.</summary>
+    public string? FindLast(string unit, string path)
+    {
+        string file = Path.Combine(directory, new ImageVolumes(unit, VolumeLife.SameImage).StemOf(path));
+        return File.Exists(file) ? Find(File.ReadAllLines(file), Last) : null;
+    }
+
     private static string? Find(string[] notes, string key) =>
         Array.Find(notes, note => note.StartsWith($"{key} ", StringComparison.Ordinal))?[(key.Length + 1)..];
 

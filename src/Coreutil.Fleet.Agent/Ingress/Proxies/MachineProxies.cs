@@ -33,7 +33,11 @@ public sealed class MachineProxies
     public RouteTraffic Traffic => _ingress.Traffic;
 
     public IngressState? IngressState => _config.IsEnabled
-        ? new(_config.Ports.Http, _config.Ports.Https, _config.AcmeDirectory is not null, _ingress.Error) { Report = _ingress.Report }
+        ? new(_config.Ports.Http, _config.Ports.Https, _config.AcmeDirectory is not null, _ingress.Error)
+        {
+            Report = _ingress.Report,
+            Options = _config.FormatOptions(),
+        }
         : null;
 
     public Task[] Run(CancellationToken cancel) => [_ingress.RunAsync(cancel), _ingress.CountAsync(cancel), _connect.RunAsync(cancel)];

@@ -167,7 +167,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public async Task<bool> ForgetMachineAsync(string machineId, CancellationToken cancel)
     {
-        await RegistryCall.RunAsync(() => _registry.MarkGoneAsync(machineId, cancel));
+        await RegistryCall.RunAsync(() => _registry.ForgetMachineAsync(machineId, cancel));
         return true;
     }
 

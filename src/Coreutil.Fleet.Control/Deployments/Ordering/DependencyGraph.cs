@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Deployments.Ordering;
 /// Knows which services need which, also across machines and through units that do not change. It orders the jobs, the new and the changed
 /// units, the restore and the removals of a deployment. The instances of a template are one service, because they are deployed together.
 /// </summary>
-internal sealed class DependencyGraph
+public sealed class DependencyGraph
 {
     private readonly IReadOnlyDictionary<string, Job> _units;
     private readonly ILookup<string, Job> _services;
@@ -34,7 +34,7 @@ internal sealed class DependencyGraph
 
     /// <summary>Returns the longest chain of waits below the services of these units, and below each service that they need.</summary>
     /// <param name="waits">False if the two services may have the same depth. No dependency within a cycle counts.</param>
-    public Dictionary<string, int> FindDepths(IEnumerable<string> units, Func<Dependency, bool> waits)
+    internal Dictionary<string, int> FindDepths(IEnumerable<string> units, Func<Dependency, bool> waits)
     {
         var ranks = GraphSearch.Rank(units.Select(Instance.ServiceOf), service => BindingEdgesOf(service).Select(edge => edge.Unit));
         var depths = new Dictionary<string, int>(StringComparer.Ordinal);

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Data;
 
-/// <summary>Begins the backups that are due. It never begins a restore.</summary>
+/// <summary>Begins the backups and the checks of repositories that are due. It never begins a restore.</summary>
 internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVersion?> findSecret, DateTimeOffset now)
 {
     /// <summary>The orders of all runs share one key.</summary>
@@ -15,20 +15,24 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
     private static readonly TimeSpan _startGrace = TimeSpan.FromMinutes(10);
 
     private readonly DataRules _rules = new(state);
+    private readonly DataIdentities _identities = new(state);
     private readonly DataPlanner _planner = new(state, now);
     private readonly HashSet<string> _busyMachines = [.. state.DataRuns.SelectMany(run => run.Steps).Select(step => step.Machine)];
 
     /// <summary>After <see cref="ListChanges"/>: when the result changes although the registry does not.</summary>
     public DateTimeOffset NextTime { get; private set; } = DateTimeOffset.MaxValue;
 
-    /// <summary>A record lasts as long as its unit, or the record of that unit's data.</summary>
-    public BackupRecord[] ListUnused() => [.. state.Backups.Values.Where(IsUnused)];
+    private IEnumerable<Job> BackedUp => state.Jobs.Values.Where(job => job is { Application.Backup: not null, IsExtra: false });
+
+    /// <summary>A record lasts as long as its unit or the record of that unit's data, and until the next name has its backup.</summary>
+    public BackupRecord[] ListUnused() =>
+        [.. state.Backups.Values.Where(IsUnused).Except(BackedUp.Select(_identities.FindPredecessor).OfType<BackupRecord>())];
 
     /// <summary>The unit that has waited longest comes first, so a frequent backup starves no other.</summary>
     public BackupRecord[] ListChanges()
     {
-        var jobs = state.Jobs.Values.Where(BackupTimes.IsScheduled).OrderBy(job => state.Backups.GetValueOrDefault(job.Name)?.LastRun);
-        return [.. jobs.Select(FindChange).OfType<BackupRecord>()];
+        var jobs = BackedUp.Where(job => BackupTimes.IsScheduled(job) || state.Backups.ContainsKey(job.Name));
+        return [.. jobs.OrderBy(job => state.Backups.GetValueOrDefault(job.Name)?.LastRun).Select(FindChange).OfType<BackupRecord>()];
     }
 
     private bool IsUnused(BackupRecord record) =>
@@ -43,9 +47,9 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
         }
 
         // A new value may name an empty store, or have a wrong password. That must not show only at the next time of the calendar.
-        var record = stored;
+        var record = stored with { Identity = _identities.Of(job) };
         bool isUntried = record.Secret is null || record.Secret != findSecret(job.Application.Backup!.Secret);
-        if (record.OwedSince is null && isUntried)
+        if (record.OwedSince is null && BackupTimes.IsScheduled(job) && (isUntried || _identities.FindPredecessor(job) is not null))
         {
             record = record with { OwedSince = now };
         }
@@ -55,13 +59,26 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
             record = record with { FencedMachine = machine.HasFence ? machine.Id : null };
         }
 
-        record = record with { Run = IsDue(job, record) ? TryBegin(job) : null };
+        record = record with { Run = FindDueRun(job, record) };
         return record == stored ? null : record;
     }
 
-    private bool IsDue(Job job, BackupRecord record)
+    /// <summary>An unloaded unit gets no backup, but its repository is still checked.</summary>
+    private DataRun? FindDueRun(Job job, BackupRecord record)
     {
-        if (BackupTimes.FindNext(job.Application.Backup!, record) is not { } next)
+        var request = new DataRequest($"{now.UtcTicks}-{_busyMachines.Count}", DataRunKind.Backup, job.Name);
+        if (BackupTimes.IsScheduled(job) && IsDue(job, BackupTimes.FindNext(job.Application.Backup!, record)))
+        {
+            return TryBegin(job, request);
+        }
+
+        var proof = request with { Kind = DataRunKind.Verify, Options = new() { IsSample = true } };
+        return IsDue(job, BackupTimes.FindNextProof(record)) ? TryBegin(job, proof) : null;
+    }
+
+    private bool IsDue(Job job, DateTimeOffset? time)
+    {
+        if (time is not { } next)
         {
             return false;
         }
@@ -76,14 +93,14 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
     }
 
     /// <summary>A machine makes one backup at a time, because each needs room for a copy.</summary>
-    private DataRun? TryBegin(Job job)
+    private DataRun? TryBegin(Job job, DataRequest request)
     {
         if (_busyMachines.Count >= MostRuns || _busyMachines.Contains(job.TargetMachine ?? ""))
         {
             return null;
         }
 
-        var (run, _) = _planner.Plan(new($"{now.UtcTicks}-{_busyMachines.Count}", DataRunKind.Backup, job.Name));
+        var (run, _) = _planner.Plan(request);
         return run is not null && _rules.FindRival(run) is null && _busyMachines.Add(run.To) ? run : null;
     }
 }

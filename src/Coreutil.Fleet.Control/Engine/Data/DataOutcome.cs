@@ -38,18 +38,29 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
 
     private BackupRecord Learn(BackupRecord own, DataResult result)
     {
-        own = own with { Snapshots = [.. (result.Snapshots ?? own.Snapshots).Take(DataResult.MostSnapshots)], LastRun = now };
+        var job = state.Jobs.GetValueOrDefault(own.Unit);
+        bool isSample = _run.Request.Options.IsSample;
+        own = own with
+        {
+            Identity = job is null ? own.Identity : new DataIdentities(state).Of(job),
+            Snapshots = [.. (result.Snapshots ?? own.Snapshots).Take(DataResult.MostSnapshots)],
+            Foreign = [.. (result.Foreign ?? own.Foreign).Take(DataResult.MostSnapshots)],
+            Proof = own.Proof.With(result.Check ?? (isSample ? new(result.Error) : null), now),
+            LastRun = isSample ? own.LastRun : now,
+        };
         if (result.Error is { } error)
         {
+            var exceeded = result.ExceedsPause ? job?.Application.Backup?.Pause : null;
             bool isBackup = _run.Request.Kind == DataRunKind.Backup;
-            return isBackup ? own with { Error = error, Fault = result.Fault, Failures = own.Failures + 1 } : own;
+            return isBackup ? own with { Error = error, Fault = result.Fault, Failures = own.Failures + 1, ExceededPause = exceeded } : own;
         }
 
-        var mended = own with { Error = null, Fault = DataFault.Other, Failures = 0 };
-        if (_run.Current.Action is DataAction.Backup or DataAction.FinalBackup && result.Snapshot is not null)
+        var mended = own with { Error = null, Fault = DataFault.Other, Failures = 0, ExceededPause = null };
+        if (_run.Current.Action is DataAction.Backup or DataAction.FinalBackup && result.Snapshot is { } saved)
         {
-            var secret = findSecret(state.Jobs[own.Unit].Application.Backup?.Secret ?? "");
-            return mended with { LastSuccess = now, OwedSince = null, Secret = secret, Warnings = result.Warnings };
+            var secret = findSecret(job!.Application.Backup?.Secret ?? "");
+            var identity = saved.Cluster is null ? own.Identity! with { UntaggedUntil = saved.Time } : own.Identity;
+            return mended with { LastSuccess = now, OwedSince = null, Secret = secret, Warnings = result.Warnings, Identity = identity };
         }
 
         // The repository learns of the new generation by its first backup.
@@ -69,8 +80,13 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
             result = result with { Warnings = LostJobs.OfRestore(step.Unit, _run, state) };
         }
 
+        if (FindMissed(result) is { } missed)
+        {
+            result = result with { Warnings = [.. result.Warnings, $"the later snapshot {missed.Id} is gone from the repository"] };
+        }
+
         DataStep[] steps = [.. _run.Steps];
-        steps[_run.Done] = step with { Result = result with { Snapshots = null } };
+        steps[_run.Done] = step with { Result = result with { Snapshots = null, Foreign = null } };
         var next = _run with { Steps = steps, Done = _run.Done + 1 };
         if (step.Action == DataAction.Switch && _run.From is { } from && from != _run.To && !FormerDisk.Is(from))
         {
@@ -79,6 +95,14 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
 
         own = own with { Run = next };
         return next.Done == steps.Length ? own.End(error: null) : own;
+    }
+
+    /// <summary>Returns the newest snapshot on record, if the step was to read that one and has not found it.</summary>
+    private DataSnapshot? FindMissed(DataResult result)
+    {
+        var known = state.Backups.GetValueOrDefault(_run.Current.Unit)?.Snapshots.FirstOrDefault();
+        bool isGone = known?.Time > result.Snapshot?.Time && result.Snapshots?.All(listed => listed.Id != known.Id) == true;
+        return isGone && _run.Request.Snapshot is null ? known : null;
     }
 
     /// <summary>The copies of other services under the same name, such as those of sibling instances, stay as they are.</summary>

@@ -14,6 +14,13 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
 {
     private const int MostNamedMachines = 3;
 
+    /// <summary>The check reads the whole snapshot, because the download deletes the present files.</summary>
+    private static readonly DataAction[] _inPlace =
+    [
+        DataAction.Prepare, DataAction.Check, DataAction.Prepare, DataAction.Stop, DataAction.Download, DataAction.Install,
+        DataAction.Switch, DataAction.Start,
+    ];
+
     private readonly DataRules _rules = new(state);
 
     private MovePlanner Moves => field ??= new(state);
@@ -36,6 +43,11 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
             return (new(request, now, [job.Name], home, Steps: [], home) { IsOver = true }, null);
         }
 
+        if (request is { Options.Path: not null, MachineId: { } receiver })
+        {
+            return PlanFetch(request, job, home, receiver);
+        }
+
         if (_rules.WhyUnreachable(request, job, home) is { } unreachable)
         {
             return (null, unreachable);
@@ -53,11 +65,22 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
 
     private (DataRun?, string?) PlanAtHome(DataRequest request, Job job, string home)
     {
+        if (_rules.WhyTooOld(request, home) is { } old)
+        {
+            return (null, $"the data of {job.Name} is on {_rules.Label(home)}, and {old}");
+        }
+
         DataStep[] steps = request.Kind == DataRunKind.Verify
             ? [Step(DataAction.Verify, job, home)]
             : [Step(DataAction.Prepare, job, home), Step(DataAction.Backup, job, home)];
         return (RunOf(request, FindSharers(job, home), home, home, steps), null);
     }
+
+    /// <summary>The unit counts as the source, so that the rules for its backups hold on that machine.</summary>
+    private (DataRun?, string?) PlanFetch(DataRequest request, Job job, string? home, string to) =>
+        _rules.WhyNoReader(request with { Source = job.Name }, to) is { } obstacle
+            ? (null, $"{_rules.Label(to)} cannot fetch the files: {obstacle}")
+            : (RunOf(request, [job], home, to, [Step(DataAction.Verify, job, to)]), null);
 
     private (DataRun?, string?) PlanTransfer(DataRequest request, Job job, string? home)
     {
@@ -82,6 +105,12 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
         if (WhyNot(to) is { } obstacle)
         {
             return (null, $"{_rules.Label(to)} cannot take {job.Name}: {obstacle}");
+        }
+
+        if (request.Options.IsInPlace)
+        {
+            string elsewhere = $"--in-place replaces the files on the machine that has {job.Name}: leave it out for another machine";
+            return stays ? (RunOf(request, group, home, to, [.. _inPlace.Select(action => Step(action, job, to))]), null) : (null, elsewhere);
         }
 
         // The other databases of a group lose nothing in a restore, unless their machine is lost too.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
@@ -24,7 +25,9 @@ internal sealed class DataRules(ClusterState state)
             bool isCovered = PlacesOf(job) is [_, ..] places && places.All(place => place.Parents.Prepend(place).Any(covered.Contains));
             if ((job.Requirements.IsSticky || job.Name == request.Unit) && (!isCovered || job.Application.KeepsImageVolumes))
             {
-                return $"{subject} has no Backup=, so its data cannot move: add that line to [X-Fleet], and deploy it";
+                string units = string.Join(' ', group.Select(one => one.Name));
+                string otherwise = request.Kind == DataRunKind.Restore ? $"; if that data is lost, first run 'fleetctl unload {units}'" : "";
+                return $"{subject} has no Backup=, so its data cannot move: add that line to [X-Fleet], and deploy it{otherwise}";
             }
 
             if (request.Kind == DataRunKind.Move && job is { RunsOnce: true, Application.IsJob: false })
@@ -44,11 +47,7 @@ internal sealed class DataRules(ClusterState state)
     /// <summary>The repository of a unit that is gone, or that lives in another cluster, may lie beside this unit's own.</summary>
     public string? SecretOf(Job job, string? source)
     {
-        if (source is null)
-        {
-            return job.Application.Backup?.Secret;
-        }
-
+        source ??= job.Name;
         return state.Jobs.GetValueOrDefault(source)?.Application.Backup?.Secret
             ?? state.Backups.GetValueOrDefault(source)?.Secret?.Name
             ?? job.Application.Backup?.Secret;
@@ -56,7 +55,9 @@ internal sealed class DataRules(ClusterState state)
 
     public string? WhyUnfit(DataRequest request, Job job)
     {
-        if (request.Kind != DataRunKind.Move && SecretOf(job, request.Source) is null)
+        // The snapshots of a unit that has lost its Backup= can still be read.
+        string? secret = request.Kind == DataRunKind.Backup ? job.Application.Backup?.Secret : SecretOf(job, request.Source);
+        if (request.Kind != DataRunKind.Move && secret is null)
         {
             return $"{request.Source ?? job.Name} has no Backup=: add that line to [X-Fleet], and deploy it";
         }
@@ -88,11 +89,12 @@ internal sealed class DataRules(ClusterState state)
                 + $"bring it back, or run 'fleetctl data restore {job.Name}'";
     }
 
-    /// <summary>A machine that is only cut off goes on with its copy, unless it has a fence.</summary>
+    /// <summary>A machine that is only cut off goes on with its copy, unless it has a fence. A user vouches for a forgotten one.</summary>
     public string? WhyMayStillRun(DataRequest request, string machineId)
     {
         bool isFenced = state.Backups.GetValueOrDefault(request.Unit)?.FencedMachine == machineId;
-        return state.HasAgent(machineId) || isFenced || request.IsForced
+        bool isForgotten = !state.Machines.ContainsKey(machineId) && state.Hosts.GetValueOrDefault(machineId) is { IsForgotten: true };
+        return state.HasAgent(machineId) || isFenced || isForgotten || request.IsForced
             ? null
             : $"{Label(machineId)} does not answer and has no fence, so {request.Unit} may still run there: switch it off, and add --force";
     }
@@ -106,7 +108,7 @@ internal sealed class DataRules(ClusterState state)
             : $"{Label(older.Id)} can become the engine, and has {Revisions.Describe(older.Revision)}: upgrade it first";
     }
 
-    public string? WhyNoTarget(DataRequest request, Job[] owners, string machineId)
+    public string? WhyNoReader(DataRequest request, string machineId)
     {
         if (!state.HasAgent(machineId))
         {
@@ -124,14 +126,45 @@ internal sealed class DataRules(ClusterState state)
             return $"{source.Name} has MembersOnly=true, so no worker gets its backups";
         }
 
+        return WhyTooOld(request, machineId);
+    }
+
+    public string? WhyNoTarget(DataRequest request, Job[] owners, string machineId)
+    {
+        if (WhyNoReader(request, machineId) is { } unable)
+        {
+            return unable;
+        }
+
+        if (FindSharedWithSource(request, machineId) is { } shared)
+        {
+            return $"{shared} there is also the data of {request.Source}, which the copy would replace: give each unit its own";
+        }
+
         var views = owners.SelectMany(owner => PlacesOf(owner).Select(place => new DataView(owner, place, state)));
         var taken = views.FirstOrDefault(view => !view.Homes.Contains(machineId) && HasOtherOwner(view, machineId));
         return taken is null ? null : $"{taken.Place} there is the data of another unit";
     }
 
+    /// <summary>An older machine would ignore the options, and report success.</summary>
+    public string? WhyTooOld(DataRequest request, string machineId) =>
+        request.Options != DataOptions.None && state.Machines[machineId].Revision is < Revisions.Release06 and var revision
+            ? $"it has {Revisions.Describe(revision)}, which lacks this option: upgrade it"
+            : null;
+
     /// <summary>Runs with a common unit take turns.</summary>
     public DataRun? FindRival(DataRun run) =>
         state.DataRuns.FirstOrDefault(other => other.Request.Id != run.Request.Id && other.Units.Intersect(run.Units).Any());
+
+    private DataPlace? FindSharedWithSource(DataRequest request, string machineId)
+    {
+        if (state.Jobs.GetValueOrDefault(request.Source ?? "") is not { } source || source.TargetMachine != machineId)
+        {
+            return null;
+        }
+
+        return Array.Find(PlacesOf(source), place => PlacesOf(state.Jobs[request.Unit]).Any(place.Overlaps));
+    }
 
     private static bool HasOtherOwner(DataView view, string machineId) => view.Foreign.Contains(machineId)
         || view.Uses.Any(use => use.Machine == machineId && use is { Role: DataRole.Owner, Standing: DataStanding.Current });

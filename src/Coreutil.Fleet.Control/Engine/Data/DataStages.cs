@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
@@ -195,10 +196,19 @@ internal sealed class DataStages(DataRun run, ClusterState state)
             {
                 // The units start together, so one may have to try again until its database is up.
                 string? failure = Readiness.IsRetried(state, job, run.To) ? null : Readiness.FindFailure(state, job, run.To);
-                return failure is null ? new DataVerdict.Wait($"{job.Name} {trouble}", timeout) : Fail($"{job.Name} {failure}");
+                string reason = $"{job.Name} {failure ?? trouble}{FindLostNeed(job)}";
+                return failure is null ? new DataVerdict.Wait(reason, timeout) : Fail(reason);
             }
         }
 
         return _success with { After = _settling };
+    }
+
+    /// <summary>Continues the reason of a unit that is not healthy, if a service that it needs has yet to get its data back.</summary>
+    private string? FindLostNeed(Job job)
+    {
+        var needed = new DependencyGraph(state.Jobs, [job.Name]).FindNeeded(job.Name).ToHashSet();
+        var lost = state.Jobs.Values.FirstOrDefault(other => needed.Contains(other.Service) && DataTexts.FindStuck(other, state) is not null);
+        return lost is null ? null : $", and it needs {lost.Name}, which waits for its data: restore that too";
     }
 }

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -40,11 +41,60 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         var task = step.Action switch
         {
             DataAction.Stop => order.Task! with { Units = run.Units },
-            DataAction.Install => order.Task! with { Generation = (record.Snapshots.FirstOrDefault()?.Generation ?? 0) + 1 },
-            DataAction.Backup or DataAction.FinalBackup => ForWriting(order.Task!, run.Request, record),
-            _ => ForReading(order.Task!, run),
+            DataAction.Install => Describe(order.Task!, run) with { Generation = (record.Snapshots.FirstOrDefault()?.Generation ?? 0) + 1 },
+            DataAction.Backup or DataAction.FinalBackup => ForWriting(Describe(order.Task!, run), run.Request, record),
+            _ => ForReading(Describe(order.Task!, run), run),
         };
         return order with { Task = task };
+    }
+
+    private static ContainerBounds? ContainerOf(Job job)
+    {
+        if (job.Application is not { Container: { } container } settings)
+        {
+            return null;
+        }
+
+        var mounts = container.Volumes.Where(volume => volume.Source.Length > 0)
+            .Select(volume => (Target: volume.Target.TrimEnd('/'), NamedData.OfVolume(volume).Place.Key))
+            .Where(mount => mount.Target.StartsWith('/')).DistinctBy(mount => mount.Target);
+        return new(mounts.ToDictionary(), DiscardsVolumes: settings.ImageVolumes is not { AreLasting: true }, settings.Image?.OwnTag);
+    }
+
+    /// <summary>Adds what each step on files must know about the unit.</summary>
+    private DataTask Describe(DataTask task, DataRun run)
+    {
+        var job = state.Jobs[task.Unit];
+        var identity = new DataIdentities(state).Of(job);
+        return task with
+        {
+            App = job.App,
+            Image = job.Application.Container?.One("Image"),
+            Options = run.Request.Unit == task.Unit ? run.Request.Options : DataOptions.None,
+            Bounds = BoundsOf(job, run),
+            Owner = new(state.Lineage, identity.UntaggedUntil),
+            DataId = identity.Id,
+            FormerUnits = identity.FormerUnits,
+            IsStoreDamaged = state.Backups.GetValueOrDefault(task.Unit) is { Proof.IsDamaged: true },
+        };
+    }
+
+    private DataBounds BoundsOf(Job job, DataRun run)
+    {
+        bool isGuarded = run is { StopsUnits: true, Request.IsForced: false, From: not null } && run.From != run.To;
+        var others = run.Steps.Where(step => step.Unit != job.Name).SelectMany(step => step.Data).Distinct();
+        return new()
+        {
+            WritablePaths = NamedData.ReadWritablePaths(job.Name, new(UnitText.Read(job.Unit.Text))),
+            MovedPaths = [.. others.Select(key => DataPlace.Parse(key).HostPath).OfType<string>()],
+            NewData = isGuarded ? [.. DataRules.PlacesOf(job).Where(place => !HasCopy(place)).Select(place => place.Key)] : [],
+            MustBeComplete = isGuarded,
+            Container = ContainerOf(job),
+        };
+
+        // A unit that only reads a path of the machine does not make it fleet's.
+        bool HasCopy(DataPlace place) => state.Data.Overlapping(place).SelectMany(record => record.Uses)
+            .Any(use => use.Machine == run.To && (use.Role != DataRole.Guest || place.Kind != DataKind.Path));
     }
 
     private DataTask ForWriting(DataTask task, DataRequest request, BackupRecord record)
@@ -64,7 +114,6 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
             IsForced = isForced,
             MayCreate = isForced || record.Secret != findSecret(settings.Secret),
             UnitHash = job.Unit.Hash,
-            Image = job.Application.Container?.One("Image"),
         };
     }
 
@@ -73,12 +122,29 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         var job = state.Jobs[task.Unit];
         var request = run.Request.Unit == task.Unit ? run.Request : null;
         var made = Array.FindLast(run.Steps, step => step.Unit == task.Unit && step.Result?.Snapshot is not null);
-        return task with
+        var record = state.Backups.GetValueOrDefault(request?.Source ?? task.Unit);
+
+        // Release 0.5.0 would take the newest snapshot of any cluster.
+        bool isOlder = state.Machines.GetValueOrDefault(run.Current.Machine)?.Revision < Revisions.Release06;
+        string? newest = isOlder && record?.Snapshots is [{ Cluster: not null } own, ..] ? own.Id : null;
+        task = task with
         {
             Secret = new DataRules(state).SecretOf(job, request?.Source),
-            Source = request?.Source,
-            Snapshot = made?.Result!.Snapshot!.Id ?? request?.Snapshot,
-            Image = job.Application.Container?.One("Image"),
+            Snapshot = made?.Result!.Snapshot!.Id ?? request?.Snapshot ?? newest,
+        };
+        if (request?.Source is not { } source)
+        {
+            return task;
+        }
+
+        bool starts = run.Units.Any(unit => state.Jobs.GetValueOrDefault(unit)?.TargetState == TargetState.Launched);
+        return task with
+        {
+            Source = source,
+            Copy = new(HasData: state.Data.UsedBy(source).Any(), starts, state.Jobs.GetValueOrDefault(source)?.App),
+            Owner = new(state.Lineage, DataIdentities.UntaggedUntil(record)),
+            DataId = record?.Identity?.Id,
+            FormerUnits = record?.Identity?.FormerUnits ?? [],
         };
     }
 }

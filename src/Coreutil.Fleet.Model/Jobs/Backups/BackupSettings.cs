@@ -7,6 +7,16 @@ namespace Coreutil.Fleet.Jobs.Backups;
 /// <param name="Pause">The longest freeze. Zero: restic reads the live files.</param>
 public sealed record BackupSettings(string Secret, CalendarSpec Calendar, TimeSpan Keep, TimeSpan Pause)
 {
+    /// <summary>The value of <c>Backup=</c> that switches backups off, unless a secret has this name.</summary>
+    public const string None = "none";
+
+    /// <summary>The value of <c>BackupKeep=</c> for <see cref="Forever"/>.</summary>
+    public const string Infinity = "infinity";
+
+    /// <summary>The first revision that knows these two values.</summary>
+    public const int RevisionOfWords = 7;
+
+    public static readonly TimeSpan Forever = TimeSpan.MaxValue;
     public static readonly TimeSpan DefaultKeep = TimeSpan.FromDays(30);
     public static readonly TimeSpan DefaultPause = TimeSpan.FromSeconds(30);
 }

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace Coreutil.Fleet.Jobs.Backups;
 
 /// <summary>The steps of backups, restores and moves. A machine may repeat each of its steps, as after a reboot.</summary>
@@ -75,53 +73,27 @@ public sealed record DataTask(string Id, DataAction Action, string Unit, string[
 
     public string? Image { get; init; }
 
+    public string? App { get; init; }
+
+    public DataOptions Options { get => field ?? DataOptions.None; init; }
+
+    public DataBounds Bounds { get => field ?? new(); init; }
+
+    /// <summary>Null without a <see cref="Source"/>.</summary>
+    public CopySource? Copy { get; init; }
+
+    public SnapshotOwner Owner { get => field ?? new([]); init; }
+
+    /// <inheritdoc cref="DataSnapshot.DataId"/>
+    public string? DataId { get; init; }
+
+    /// <summary>The earlier names of the unit. Their repositories and marks continue in its own.</summary>
+    public string[] FormerUnits { get => field ?? []; init; }
+
+    /// <inheritdoc cref="StoreProof.IsDamaged"/>
+    public bool IsStoreDamaged { get; init; }
+
     public bool Equals(DataTask? other) => Id == other?.Id;
 
     public override int GetHashCode() => Id.GetHashCode(StringComparison.Ordinal);
-}
-
-/// <summary>A machine's answer to a <see cref="DataTask"/>.</summary>
-/// <param name="Error">Null after a success.</param>
-public sealed record DataResult(string? Error = null)
-{
-    public const int MostSnapshots = 50;
-
-    public DataFault Fault { get; init; }
-
-    /// <summary>The snapshot that the step has made or read.</summary>
-    public DataSnapshot? Snapshot { get; init; }
-
-    /// <summary>The newest snapshots of the unit's own repository, newest first. Null if the step has not listed them.</summary>
-    public DataSnapshot[]? Snapshots { get; init; }
-
-    /// <summary>The paths to which the earlier files were moved.</summary>
-    public string[] SetAside { get => field ?? []; init; }
-
-    public string[] Warnings { get => field ?? []; init; }
-
-    /// <summary>The answer may come from a worker, and the JSON reader lets null into lists.</summary>
-    [JsonIgnore]
-    public bool IsWhole => !SetAside.Concat(Warnings).Contains(null) && Snapshots?.Contains(null) != true;
-}
-
-/// <summary>The causes of an error that the engine tells apart.</summary>
-public enum DataFault
-{
-    Other,
-
-    /// <summary>The unit has written no file.</summary>
-    NoFiles,
-
-    /// <summary>The running unit could not be copied. A backup of the stopped unit may still work.</summary>
-    NoCopy,
-}
-
-/// <param name="Id">The short ID of restic.</param>
-/// <param name="Time">The snapshot has each write that was acknowledged before this time.</param>
-/// <param name="Generation">Each restore and each move begins a new one. The newest snapshot is the last one of the highest.</param>
-public sealed record DataSnapshot(string Id, DateTimeOffset Time, int Generation, long Files, long Bytes, TimeSpan Pause)
-{
-    /// <summary>The bytes that take no room on the disk, as in sparse files. Only the repository keeps this number.</summary>
-    [JsonIgnore]
-    public long Holes { get; init; }
 }

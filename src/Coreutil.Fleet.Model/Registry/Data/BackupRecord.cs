@@ -13,6 +13,17 @@ public sealed record BackupRecord(string Unit, int Revision = 0)
     /// <summary>What the repository had at the last look, newest first.</summary>
     public DataSnapshot[] Snapshots { get => field ?? []; init; }
 
+    /// <inheritdoc cref="DataResult.Foreign"/>
+    public DataSnapshot[] Foreign { get => field ?? []; init; }
+
+    /// <summary>Null in a record of release 0.5.0.</summary>
+    public DataIdentity? Identity { get; init; }
+
+    public StoreProof Proof { get => field ?? new(); init; }
+
+    /// <summary>The <c>BackupPause=</c> that the last backup has run into, or null.</summary>
+    public TimeSpan? ExceededPause { get; init; }
+
     /// <summary>The value with which the last backup succeeded.</summary>
     public SecretVersion? Secret { get; init; }
 
@@ -50,7 +61,7 @@ public sealed record BackupRecord(string Unit, int Revision = 0)
     public IEnumerable<DataRun> Runs => Run is null ? Ended : Ended.Prepend(Run);
 
     [JsonIgnore]
-    public bool IsWhole => !Snapshots.Contains(null) && !Chores.Contains(null) && Runs.All(run => run is { IsWhole: true })
+    public bool IsWhole => !Snapshots.Concat(Foreign).Contains(null) && !Chores.Contains(null) && Runs.All(run => run is { IsWhole: true })
         && (Run is null || Run.Done < Run.Steps.Length);
 
     /// <summary>Ends the run. Unless it has switched, the units start again on the copy that they had.</summary>

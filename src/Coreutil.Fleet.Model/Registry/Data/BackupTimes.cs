@@ -15,6 +15,8 @@ public static class BackupTimes
     /// <summary>A new unit may write its first file much later, as in a directory for uploads.</summary>
     private static readonly TimeSpan _firstFileGrace = TimeSpan.FromDays(1);
 
+    private static readonly TimeSpan _firstProofDelay = TimeSpan.FromMinutes(30);
+
     public static bool IsScheduled(Job job) =>
         job is { Application.Backup: not null, IsExtra: false, TargetState: not TargetState.Inactive } && !UnitName.IsTemplate(job.Name);
 
@@ -25,11 +27,36 @@ public static class BackupTimes
     /// <summary>Returns when the engine begins the next backup. It leaves a minute after each run, and more after failures.</summary>
     public static DateTimeOffset? FindNext(BackupSettings settings, BackupRecord record)
     {
+        // Each further attempt would freeze the unit for as long again, and most likely in vain.
+        if (record.ExceededPause == settings.Pause && record.LastRun is { } attempt)
+        {
+            return settings.Calendar.Next(attempt);
+        }
+
         var pause = TimeSpan.FromMinutes(Math.Clamp(Math.ScaleB(1, record.Failures - 1), 1, LongestRetryMinutes));
         var earliest = record.LastRun + pause;
         var due = FindDue(settings, record);
         return record.Error is not null || due < earliest ? earliest : due;
     }
+
+    /// <summary>Returns when the engine checks the repository next, or null if that has no snapshot.</summary>
+    public static DateTimeOffset? FindNextProof(BackupRecord record)
+    {
+        var due = record.Proof switch
+        {
+            { Failed: { } failed, IsDamaged: false } => failed.AddMinutes(LongestRetryMinutes),
+            { Failed: null, Passed: null } => record.Snapshots.LastOrDefault()?.Time + _firstProofDelay,
+            var proof => (proof.Failed ?? proof.Passed) + StoreProof.Interval,
+        };
+
+        // A check that a user has aborted must not begin again at once.
+        var earliest = record.Ended is [{ Request.Options.IsSample: true } last, ..] ? last.Time.AddMinutes(LongestRetryMinutes) : due;
+        return due < earliest ? earliest : due;
+    }
+
+    /// <summary>Like <see cref="FindFailure"/>, for a check or verification that no later one has made good.</summary>
+    public static string? FindFailedProof(Job job, BackupRecord? record) =>
+        job.Application.Backup is not null && record?.Proof.Error is { } error ? $"has failed the check of its backups: {error}" : null;
 
     /// <summary>Continues a sentence that begins with the unit's name. Returns null unless its last backup has failed.</summary>
     public static string? FindFailure(Job job, BackupRecord? record) =>

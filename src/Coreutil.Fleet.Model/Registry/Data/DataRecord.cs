@@ -11,6 +11,9 @@ public sealed record DataRecord(DataKind Kind, string Name, ImmutableArray<DataU
     [JsonIgnore]
     public DataPlace Place => new(Kind, Name);
 
+    /// <summary>Returns null if the machine has no copy.</summary>
+    public long? StampOn(string machineId) => Uses.Where(use => use.Machine == machineId).Max(use => (long?)use.Stamp);
+
     public bool Equals(DataRecord? other) => other is not null && Place == other.Place && Uses.SequenceEqual(other.Uses);
 
     public override int GetHashCode() => Place.GetHashCode();
@@ -33,6 +36,10 @@ public sealed record DataUse(
     /// <summary>A move or restore has left this copy behind, so its machine starts no unit with <c>Backup=</c> on it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSuperseded { get; init; }
+
+    /// <summary>Changes when the copy is recorded anew or chosen by a user, so that its machine no longer misses earlier files.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Stamp { get; init; }
 
     /// <summary>The unit started here although its data was elsewhere, and no user has chosen between the copies since.</summary>
     [JsonIgnore]

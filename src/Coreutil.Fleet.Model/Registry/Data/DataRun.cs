@@ -27,14 +27,20 @@ public sealed record DataRequest(string Id, DataRunKind Kind, string Unit)
     /// <summary>For a move without a destination: the machines that the data must leave.</summary>
     public string[] Leave { get => field ?? []; init; }
 
-    /// <summary>A backup accepts the present files, and a restore does not wait for a silent machine.</summary>
+    /// <summary>A backup accepts the present files, a restore passes over a silent machine, and a move may leave files behind.</summary>
     public bool IsForced { get; init; }
 
     public bool IsDryRun { get; init; }
 
+    public DataOptions Options { get => field ?? DataOptions.None; init; }
+
+    /// <summary>The command of fleetctl that makes such a request.</summary>
+    [JsonIgnore]
+    public string Verb => Options.Path is null ? $"data {Kind.ToString().ToLowerInvariant()}" : "data restore --path";
+
     /// <summary>True if the run of the other request does what this one asks. A backup must begin after its request.</summary>
     public bool Continues(DataRequest other) => Kind != DataRunKind.Backup
-        && Leave.All(other.Leave.Contains)
+        && Leave.All(other.Leave.Contains) && Options == other.Options
         && (Kind, Snapshot, Source, MachineId, IsForced) == (other.Kind, other.Snapshot, other.Source, other.MachineId, other.IsForced);
 }
 
@@ -68,7 +74,7 @@ public sealed record DataRun(DataRequest Request, DateTimeOffset Time, string[] 
     public bool StopsUnits => Request.Kind is DataRunKind.Restore or DataRunKind.Move;
 
     [JsonIgnore]
-    public string Title => $"'fleetctl data {Request.Kind.ToString().ToLowerInvariant()} {Request.Unit}'";
+    public string Title => $"'fleetctl {Request.Verb} {Request.Unit}'";
 
     [JsonIgnore]
     public bool IsWhole => (uint)Done <= Steps.Length && !Steps.Contains(null) && !Units.Concat(Healthy).Contains(null);

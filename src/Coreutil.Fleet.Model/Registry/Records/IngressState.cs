@@ -10,6 +10,9 @@ public sealed record IngressState(int HttpPort, int HttpsPort, bool HasAcme, str
 
     /// <summary>Null before revision 6.</summary>
     public IngressReport? Report { get; init; }
+
+    /// <summary>The options of <c>coreutil setup</c> for such an ingress, which a recovery names. Null before revision 7.</summary>
+    public string? Options { get; init; }
 }
 
 /// <summary>What only an ingress knows about the instances and hosts of the routes. All lists are empty while all is well.</summary>

@@ -57,33 +57,36 @@ internal sealed class DataFilesHandler(
     {
         using var late = new CancellationTokenSource(_timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, http.RequestAborted);
-        var all = registry.Snapshot.Data.Records.SelectMany(DataReports.CopiesOf);
+        var all = DataReports.ListCopies(registry.Snapshot);
         DataCopy[] copies = [.. all.Where(copy => copy.MachineId == machineId || !MachineForwarder.IsForwarded(http))];
-        var sizes = new ConcurrentDictionary<(string Machine, string Data), long?>();
+        var sizes = new ConcurrentDictionary<(string Machine, string Data), Size>();
         await Waiting.EachAsync(
             copies.Select(copy => copy.MachineId).Distinct(),
             MostAsked,
             id => id == machineId ? MeasureAsync(sizes, either.Token) : AskAsync(id, sizes, either.Token));
-        DataCopy[] measured = [.. copies.Select(copy => copy with { Bytes = sizes.GetValueOrDefault((copy.MachineId, copy.Data)) })];
+        DataCopy[] measured = [.. copies.Select(copy => sizes.GetValueOrDefault((copy.MachineId, copy.Data))?.AddTo(copy) ?? copy)];
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(measured, OperationsApiJson.Default.DataCopyArray);
         await ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, json);
     }
 
-    private async Task MeasureAsync(ConcurrentDictionary<(string, string), long?> sizes, CancellationToken cancel)
+    private async Task MeasureAsync(ConcurrentDictionary<(string, string), Size> sizes, CancellationToken cancel)
     {
         using var late = new CancellationTokenSource(_walkTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         var own = registry.Snapshot.Data.Records.Where(record => record.Uses.Any(use => use.Machine == machineId));
-        await Waiting.EachAsync(
-            own, MostWalks, async record => sizes[(machineId, record.Place.Key)] = await meter.MeasureAsync(record.Place, either.Token));
+        await Waiting.EachAsync(own, MostWalks, async record =>
+        {
+            var aside = meter.MeasureAsideAsync(record.Place, either.Token);
+            sizes[(machineId, record.Place.Key)] = new(await meter.MeasureAsync(record.Place, either.Token), await aside);
+        });
     }
 
-    private async Task AskAsync(string id, ConcurrentDictionary<(string, string), long?> sizes, CancellationToken cancel)
+    private async Task AskAsync(string id, ConcurrentDictionary<(string, string), Size> sizes, CancellationToken cancel)
     {
         var answer = await ReadAsync(id, "sizes", OperationsApiJson.Default.DataCopyArray, cancel);
         foreach (var copy in (answer ?? []).Where(copy => copy?.MachineId == id))
         {
-            sizes[(id, copy.Data)] = copy.Bytes;
+            sizes[(id, copy.Data)] = new(copy.Bytes, copy.SetAside);
         }
     }
 
@@ -99,5 +102,10 @@ internal sealed class DataFilesHandler(
         {
             return null;
         }
+    }
+
+    private sealed record Size(long? Bytes, Dictionary<string, long?>? SetAside)
+    {
+        public DataCopy AddTo(DataCopy copy) => copy with { Bytes = Bytes, SetAside = SetAside };
     }
 }

@@ -67,7 +67,7 @@ internal sealed class PlacementHandler(IRegistry registry, Func<string, string?>
             return;
         }
 
-        await registry.MarkGoneAsync(id, http.RequestAborted);
+        await registry.ForgetMachineAsync(id, http.RequestAborted);
         Caller.Of(http).Record("forget-machine", machine: id);
         await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
     }

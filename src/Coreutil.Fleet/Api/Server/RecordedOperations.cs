@@ -174,7 +174,7 @@ internal sealed class RecordedOperations(
         var run = await data.BeginDataRunAsync(request, cancel);
         if (!request.IsDryRun && !run.IsOver && run.Request.Id != before?.Request.Id)
         {
-            caller.Record($"data {request.Kind.ToString().ToLowerInvariant()}{(request.IsForced ? " --force" : "")}", request.Unit, run.To);
+            caller.Record($"{request.Verb}{(request.IsForced ? " --force" : "")}", request.Unit, run.To);
         }
 
         return run;

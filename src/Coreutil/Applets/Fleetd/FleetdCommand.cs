@@ -85,6 +85,7 @@ internal static class FleetdCommand
         return
         [
             new OldMemberWatch(place, log, context.Time).RunAsync(cancel),
+            new ChangeBackups(context.ExecutablePath, () => daemon.RegistryOfLeader, log, context.Time).RunAsync(cancel),
             SeenMembers.RunAsync(place.Files, daemon.Roster!, log, cancel),
             SetupTokens.RunAsync(place, daemon.Roster!, log, context.Time, cancel),
         ];

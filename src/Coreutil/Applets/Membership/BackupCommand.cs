@@ -13,11 +13,14 @@ internal static class BackupCommand
     /// <summary>Receives the directory, or null for the usual one.</summary>
     public delegate Task<BackupResult> Run(BackupSteps steps, ParseResult parsed, string? directory, CancellationToken cancel);
 
-    public static Command Create(AppletContext context, string applet, string usualDirectory, Run run)
+    public static Command Create(AppletContext context, string applet, string usualDirectory, Run run, bool canRepair = false)
     {
         var directory = DirectoryArgument($"the directory that collects the backups (default: {usualDirectory})");
         var keep = new Option<int?>("--keep") { Description = "delete this machine's older backups in DIR, so that this many stay" };
         var command = new Command("backup", "save etcd's data and the cluster's key files in a new folder of DIR") { directory, keep };
+        var repairs = new Option<bool>("--repair") { Description = "upload again what the repository has lost, and check all its data" };
+        var forgets = new Option<bool>("--forget-damaged") { Description = "repair, and delete the snapshots that still lack files" };
+        Array.ForEach<Option>(canRepair ? [repairs, forgets] : [], command.Add);
         command.SetAction(async (parsed, cancel) =>
         {
             if (parsed.GetValue(keep) < 1)
@@ -34,7 +37,10 @@ internal static class BackupCommand
 
         async Task<BackupResult> RunAsync(ParseResult parsed, CancellationToken cancel)
         {
-            var steps = new BackupSteps(parsed.GetValue(keep), context.Progress, context.Time);
+            var steps = new BackupSteps(parsed.GetValue(keep), context.Progress, context.Time)
+            {
+                Options = new() { Repairs = parsed.GetValue(repairs) || parsed.GetValue(forgets), ForgetsDamaged = parsed.GetValue(forgets) },
+            };
             var result = await run(steps, parsed, FullPathOf(parsed.GetValue(directory)), cancel);
             Array.ForEach(result.Deleted, old => context.Error.WriteLine($"{applet}: deleted {old}"));
             foreach (string upload in result.MissingUploads)

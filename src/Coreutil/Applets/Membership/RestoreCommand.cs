@@ -24,8 +24,9 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
 
     public RestoreRequest Read(ParseResult parsed) => new(BackupCommand.FullPathOf(parsed.GetValue(_directory)), parsed.GetValue(_force));
 
-    public Restores Begin(RestoreRequest request) =>
-        new(request, step => context.Error.WriteLine($"{applet}: {step}"), context.Progress, context.Time);
+    public Restores Begin(RestoreRequest request) => new(request, Report, context.Progress, context.Time);
+
+    public void Report(string step) => context.Error.WriteLine($"{applet}: {step}");
 
     public async Task PrintAsync(RestorePlan plan, bool hasMember)
     {
@@ -60,6 +61,7 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
         {
             yield return "'fleetctl data restore' takes the newest snapshot in the repository. "
                 + "Until then, 'fleetctl data list' lacks those that are newer than this copy of the cluster.";
+            yield return "To restore all units with Backup= in their order, once those machines are off: fleetctl data restore --lost";
         }
 
         if (closedSecrets.Length > 0)
@@ -70,6 +72,11 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
         if (plan.UnappliedSettings.Length > 0)
         {
             yield return $"These settings in {plan.Backup}/settings are not applied: {string.Join(", ", plan.UnappliedSettings)}";
+        }
+
+        if (plan.MissingIngress is { } options)
+        {
+            yield return $"The cluster had an ingress. To serve its routes here: coreutil {applet} {options}";
         }
 
         if (hadTokens)

@@ -48,7 +48,7 @@ internal static class SetupApplet
             CheckCommand.Create(context, Declaration.Name, FindChecksAsync),
             RemoveCommand.Create(context, Declaration.Name, FindPlace),
             ListCommand.Create(context, Declaration.Name, FindPlace),
-            BackupCommand.Create(context, Declaration.Name, BackupSteps.SetupDirectory, BackUpAsync),
+            BackupCommand.Create(context, Declaration.Name, BackupSteps.SetupDirectory, BackUpAsync, canRepair: true),
             RestoreSetupCommand.Create(context, Declaration.Name),
         };
         Array.ForEach(etcd.All, root.Add);

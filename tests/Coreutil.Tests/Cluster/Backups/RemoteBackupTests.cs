@@ -4,6 +4,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Backups;
 using Coreutil.Tests.Fleet.Registry;
@@ -124,6 +125,58 @@ public sealed class RemoteBackupTests : IAsyncLifetime
         await SetSecretAsync("keys", password: "");
 
         await Assert.ThrowsAsync<BackupException>(() => _remote.ChooseAsync("keys"));
+    }
+
+    [Fact]
+    public async Task The_repository_is_proved_once_a_week_and_its_damage_is_recorded()
+    {
+        await SetSecretAsync("keys");
+        await _remote.ChooseAsync("keys");
+        await _remote.UploadAsync(new(_vault.Data, [], []));
+        await _remote.UploadAsync(new(_vault.Data, [], []));
+        Assert.Equal(2, _vault.Calls.Split("--read-data-subset").Length);
+        Array.ForEach(["check", "dump"], command => _vault.On(command, "echo pack 0123456789: does not exist >&2; exit 1"));
+
+        Assert.Matches("cannot be restored", (await _remote.UploadAsync(new(_vault.Data, [], []))).UploadError);
+        Assert.Matches("setup backup --repair", _keys.ReadRegistry(_store.Paths).ClusterBackup.Proof.Error);
+    }
+
+    [Fact]
+    public async Task A_change_is_saved_once_and_again_after_a_failure()
+    {
+        int attempts = 0;
+        await SetSecretAsync("keys");
+        using var stop = new CancellationTokenSource();
+        var backups = new ChangeBackups("", () => _keys.ReadRegistry(_store.Paths), NullLogger.Instance, _vault.Time) { SaveAsync = Save };
+        _ = backups.RunAsync(stop.Token);
+        Assert.Equal(0, await PassTwoPeriodsAsync());
+        await _remote.ChooseAsync("keys");
+        Assert.Equal(1, await PassTwoPeriodsAsync());
+        await SetSecretAsync("other");
+        Assert.Equal(2, await PassTwoPeriodsAsync());
+
+        _vault.On("backup", "exit 1");
+        await SubmitAsync("web.service", "");
+
+        Assert.Equal(4, await PassTwoPeriodsAsync());
+        await stop.CancelAsync();
+
+        Task Save(CancellationToken cancel)
+        {
+            attempts++;
+            return _remote.UploadAsync(new(_vault.Data, [], []), ClusterBackupState.ContentOf(_keys.ReadRegistry(_store.Paths)));
+        }
+
+        async Task<int> PassTwoPeriodsAsync()
+        {
+            for (int period = 0; period < 2; period++)
+            {
+                _vault.Time.Advance(ChangeBackups.Period);
+                await _vault.Time.UntilAwaitedAsync(ChangeBackups.Period);
+            }
+
+            return attempts;
+        }
     }
 
     private async Task SetSecretAsync(string name, string password = "same")

@@ -21,7 +21,7 @@ public sealed class DataKeeperTests : IDisposable
     public DataKeeperTests()
     {
         _bars = new(_directory);
-        _keeper = new(_worker, _bars, () => _loaded, _time);
+        _keeper = new(_worker, _bars, () => _loaded, _time) { Guard = new(_worker, _directory) };
     }
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
@@ -158,6 +158,8 @@ public sealed class DataKeeperTests : IDisposable
             Calls.Add(string.Join(' ', writers.Prepend($"run {task.Action}")));
             return Failure is null ? Task.FromResult(new DataResult()) : throw Failure;
         }
+
+        public Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel) => Task.FromResult<PlaceSight?>(null);
 
         public bool IsPausing(DataTask task) => HasFrozen;
 

@@ -11,14 +11,12 @@ public sealed class ResticTests : IDisposable
     public void Dispose() => _store.Dispose();
 
     [Fact]
-    public async Task A_local_repository_needs_room_for_all_but_the_holes()
+    public async Task A_local_repository_needs_no_room_for_what_it_may_have_already()
     {
         var huge = Snapshot(1) with { Bytes = 1L << 60 };
         await _store.Restic.OpenAsync(mayCreate: false);
 
-        await FailsAsync(_store.Restic.SaveAsync(huge, _store.Data, ["."], rereads: true), "make room");
-
-        Assert.NotNull(await _store.Restic.SaveAsync(huge with { Holes = huge.Bytes }, _store.Data, ["."], rereads: true));
+        Assert.NotNull(await _store.Restic.SaveAsync(huge, _store.Data, ["."], rereads: true));
     }
 
     [Fact]

@@ -105,6 +105,44 @@ public sealed class RestoringTests : IDisposable
     }
 
     [Fact]
+    public async Task In_place_the_check_reads_everything_and_only_the_download_deletes()
+    {
+        var inPlace = new DataOptions { IsInPlace = true };
+        _store.On("ls", """echo '{"type":"file","path":"/db/file","size":4}'""");
+        await FailsAsync(ReadAsync(_check with { Options = inPlace }), "its manifest says 1 with 5");
+        Assert.Matches("dump .* 00000002 /\n", _store.Calls);
+        Assert.Equal("present", Content);
+
+        await ReadAsync(_download with { Options = inPlace });
+
+        Assert.Empty((await WorkAsync(DataAction.Install)).SetAside);
+        Assert.Equal("saved", Content);
+    }
+
+    [Fact]
+    public async Task A_lack_of_room_names_what_was_set_aside_and_hard_links_need_none()
+    {
+        Directory.CreateDirectory($"{Side}/old-1");
+        _store.Lists(Snapshot(1) with { Bytes = 1L << 60 });
+        await FailsAsync(ReadAsync(_download), "old-1.*--in-place");
+
+        _store.Lists(Snapshot(1) with { Bytes = 1L << 60, Linked = (1L << 60) - 5 });
+        Assert.NotNull((await ReadAsync(_download)).Snapshot);
+    }
+
+    [Theory]
+    [InlineData("00000001", true)]
+    [InlineData("00000009", false)]
+    public async Task A_failed_verification_counts_against_the_store_unless_the_user_has_mistyped(string snapshot, bool counts)
+    {
+        _store.On("restore", "exit 1");
+
+        var result = await _store.WorkAsync(_store.OrderOf(_check with { Action = DataAction.Verify, Snapshot = snapshot }));
+
+        Assert.Equal((true, counts), (result.Error is not null, result.Check?.Error is not null));
+    }
+
+    [Fact]
     public async Task A_discarded_download_leaves_nothing()
     {
         await ReadAsync(_download);

@@ -43,6 +43,7 @@ public sealed class SavingTests : IDisposable
         _store.Time.Advance(_paused.Pause);
 
         await FailsAsync(saving.Soon(), "longer than BackupPause=5s");
+        Assert.True(saving.Exception!.InnerException is DataFaultException { ExceedsPause: true });
         Assert.Equal("0", File.ReadAllText($"{group}/cgroup.freeze"));
     }
 
@@ -129,6 +130,44 @@ public sealed class SavingTests : IDisposable
 
         Assert.Matches("expired snapshots stay", result.Warnings[^1]);
         Assert.Equal(4, _store.Restic.Snapshots!.Length);
+    }
+
+    [Theory]
+    [InlineData(2, 0, true)]
+    [InlineData(13, 0, false)]
+    [InlineData(2, 5, false)]
+    public async Task Only_live_files_may_vanish_and_none_may_be_unreadable(int secondErrno, int pause, bool isSaved)
+    {
+        const string Error = """{"error":{"Op":"lstat","Err":%d},"during":"archival","item":"/db/a"}\n""";
+        _store.On("backup", $"{Saves}; printf '{Error}' 2 {secondErrno} >&2; exit 3");
+
+        var result = await _store.WorkAsync(_store.OrderOf(_live with { Pause = TimeSpan.FromSeconds(pause) }));
+
+        Assert.Equal(isSaved, result.Error is null);
+        Assert.DoesNotContain('{', result.Error ?? "");
+    }
+
+    [Fact]
+    public async Task In_a_damaged_repository_the_snapshot_is_read_back_and_none_expires()
+    {
+        await ContinueAsync(Snapshot(4), Snapshot(3), Snapshot(2));
+        _store.On("dump", "");
+
+        var result = await _store.WorkAsync(_store.OrderOf(_live with { IsStoreDamaged = true }));
+
+        Assert.True(result is { Error: null, Check: null, Snapshots.Length: 4 });
+        Assert.Matches("dump .* 0123abcd /", _store.Calls);
+    }
+
+    [Fact]
+    public async Task A_full_store_loses_its_expired_snapshots_although_the_backup_fails()
+    {
+        await ContinueAsync(Snapshot(4), Snapshot(3), Snapshot(2), Snapshot(1));
+        _store.On("backup", "echo no space left on device >&2; exit 1");
+
+        await FailsAsync(SaveAsync(_live), "no space left");
+
+        Assert.Matches("forget --prune 00000001 --", _store.Calls);
     }
 
     [Fact]
@@ -339,5 +378,6 @@ public sealed class SavingTests : IDisposable
 
     private Task<DataResult> SaveAsync(DataTask task) => SaveAsync(_store.OrderOf(task));
 
-    private Task<DataResult> SaveAsync(WorkOrder order) => new Saving(order, Folder, _store.Restic, _store.Time, Cancel).RunAsync();
+    private Task<DataResult> SaveAsync(WorkOrder order) =>
+        new Saving(order, Folder, _store.Restic, _store.Time, Cancel) { CanCopyLive = _ => false }.RunAsync();
 }

@@ -9,7 +9,7 @@ internal sealed class ScriptedRestic : IDisposable
 {
     public const string Saves = """echo '{"snapshot_id":"0123abcd4567"}'""";
 
-    public ScriptedRestic(string repository = "db.service")
+    public ScriptedRestic(string repository = "db.service", SnapshotOwner? owner = null)
     {
         Store = $"{Root}/store/{repository}";
         Directory.CreateDirectory(Store);
@@ -18,10 +18,12 @@ internal sealed class ScriptedRestic : IDisposable
         Restic = new(new("vault", Secret, repository), $"{Root}/cache", Time, TestContext.Current.CancellationToken)
         {
             Program = $"{Repository.Root}/tests/Coreutil.Tests/Fleet/Backups/restic.sh",
+            Owner = owner ?? new([]),
         };
         Lists();
         On("backup", Saves);
         On("forget", "");
+        On("check", "");
     }
 
     public string Root { get; } = Directory.CreateTempSubdirectory("restic").FullName;

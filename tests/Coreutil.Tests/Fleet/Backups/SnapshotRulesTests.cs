@@ -46,8 +46,8 @@ public sealed class SnapshotRulesTests
     public void The_three_newest_snapshots_stay_and_the_others_until_their_successor_is_old_enough()
     {
         DataSnapshot[] all = [Snapshot(4, 43), Snapshot(4, 42), Snapshot(3, 41), Snapshot(2, 40), Snapshot(1, 2), Snapshot(1, 1)];
-        Assert.Equal(all[3..], SnapshotList.FindExpired(all, before: DateTimeOffset.MaxValue));
-        Assert.Equal([all[5]], SnapshotList.FindExpired(all, before: all[3].Time));
+        Assert.Equal(all[3..], SnapshotList.FindExpired(all, DateTimeOffset.MaxValue, keep: TimeSpan.Zero));
+        Assert.Equal([all[5]], SnapshotList.FindExpired(all, all[3].Time, keep: TimeSpan.Zero));
     }
 
     [Theory]
@@ -66,8 +66,9 @@ public sealed class SnapshotRulesTests
     public void Directories_go_together_by_name_and_then_by_order(string unit, string expected)
     {
         var manifest = new Manifest("db.service", 1, "amd64", IsExact: true, [new("a", "a", 1, 1), new("b", "b", 1, 1)]);
-        Assert.Equal(expected, string.Join(' ', manifest.Match(unit.Split(' ')).Select(entry => entry?.Data ?? "-")));
-        Assert.Throws<IOException>(() => manifest.Match(["x"]));
+        var task = new DataTask("1", DataAction.Download, "db.service", unit.Split(' '));
+        Assert.Equal(expected, string.Join(' ', manifest.Match(task).Select(entry => entry?.Data ?? "-")));
+        Assert.Throws<IOException>(() => manifest.Match(task with { Data = ["x"] }));
     }
 
     [Theory]
@@ -99,7 +100,7 @@ public sealed class SnapshotRulesTests
     {
         DataSnapshot[] all = [Snapshot(2, 3), Snapshot(2, 2), Snapshot(2, 1), Snapshot(1, 40)];
 
-        Assert.Empty(SnapshotList.FindExpired(all, before: DateTimeOffset.UnixEpoch.AddDays(10)));
+        Assert.Empty(SnapshotList.FindExpired(all, DateTimeOffset.UnixEpoch.AddDays(10), keep: TimeSpan.Zero));
     }
 
     private static ResticAccess Access(string text, string name = "db.service") => new("vault", Encoding.UTF8.GetBytes(text), name);

@@ -300,7 +300,7 @@ public sealed class EtcdRegistryTests : IAsyncLifetime
         var second = new EngineLease(_keys, layout, "m2", 1, TimeSpan.FromSeconds(10));
 
         Assert.True((await first.TryHoldAsync(RegistryLayout.Original, CancellationToken.None)).IsLeader);
-        Assert.Equal("""{"MachineID":"m1","Version":1,"x-revision":6}""", _keys["/_coreos.com/fleet/lease/engine-leader"]);
+        Assert.Equal("""{"MachineID":"m1","Version":1,"x-revision":7}""", _keys["/_coreos.com/fleet/lease/engine-leader"]);
         Assert.False((await second.TryHoldAsync(RegistryLayout.Original, CancellationToken.None)).IsLeader);
 
         var newer = new EngineLease(_keys, layout, "m3", 2, TimeSpan.FromSeconds(10));

@@ -196,7 +196,7 @@ public sealed class BackupRunnerTests
         _fleet.Keep(new("db.service") { FencedMachine = "m2", OwedSince = _fleet.Now.AddHours(-1) });
         _fleet.Lose("m2");
 
-        Assert.True(ListChanges() is [{ Unit: "mail.service", Run: not null }]);
+        Assert.True(ListChanges() is [{ FencedMachine: "m2", Run: null }, { Unit: "mail.service", Run: not null }]);
     }
 
     private BackupRecord[] ListChanges() => new BackupSchedule(_fleet.State, _ => null, _fleet.Now).ListChanges();

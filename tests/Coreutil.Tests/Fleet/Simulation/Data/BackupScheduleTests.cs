@@ -21,7 +21,7 @@ public sealed class BackupScheduleTests
 
         Assert.Equal(3, fleet.Vault.Saved.Count);
         Assert.Empty(fleet.Stops);
-        Assert.Matches(@"SNAPSHOT.*\ndb.service\s+00000003.*\n$", fleet.Type("data list"));
+        Assert.Matches(@"SNAPSHOT.*\ndb.service\s+00000003.*\ndb.service: last backup .*, no proof yet\n$", fleet.Type("data list"));
         Says("00000001", fleet.Type("data list db"));
         Says("""[{"unit":"db.service","snapshot":"00000003",""", fleet.Type("data list --snapshots -o json"));
         Says("matches its manifest", fleet.Type("data verify db --snapshot 00000002"));

@@ -115,7 +115,8 @@ public sealed class DataRecordTests : IDisposable
         _fleet.StartOn("m2", Service($"Sticky={sticky}"), "db");
         _fleet.Type("destroy db");
 
-        Assert.Equal([new("n2 has the current copy of state:db (db.service)", needsForce)], DataLoss.Find(_fleet.Registry, "m2", "n2"));
+        var loss = new DataLoss("n2 has the current copy of state:db (db.service)", needsForce, HasBackup: false);
+        Assert.Equal([loss], DataLoss.Find(_fleet.Registry, "m2", "n2"));
         Assert.Empty(DataLoss.Find(_fleet.Registry, "m1", "n1"));
         _fleet.Type("data use --empty db");
         Assert.Empty(DataLoss.Find(_fleet.Registry, "m2", "n2"));

@@ -23,6 +23,12 @@ internal sealed class SimulatedVault(TimeProvider time)
     /// <summary>The machine of each attempt to open or create a repository for a deployment.</summary>
     public List<string> Probes { get; } = [];
 
+    /// <summary>Each task that has come to its end.</summary>
+    public List<DataTask> Tasks { get; } = [];
+
+    /// <summary>The directories that are missing on each machine.</summary>
+    public HashSet<string> Vanished { get; } = [];
+
     public TimeSpan Pause { get; set; } = _workTime;
 
     public bool HasDownloads => _downloads.Count > 0;
@@ -37,14 +43,21 @@ internal sealed class SimulatedVault(TimeProvider time)
         {
             case DataAction.Backup or DataAction.FinalBackup:
                 int generation = _generations.GetValueOrDefault((machine, task.Unit), 1);
-                var made = new DataSnapshot($"{Saved.Count + 1:x8}", time.GetUtcNow(), generation, Files: 1, Bytes: 4, TimeSpan.Zero);
+                var made = new DataSnapshot($"{Saved.Count + 1:x8}", time.GetUtcNow(), generation, Files: 1, Bytes: 4, TimeSpan.Zero)
+                {
+                    Cluster = task.Owner.Cluster,
+                    DataId = task.DataId,
+                };
                 Saved.Add((task.Unit, made, [.. disks.Select(disk => Disks.GetValueOrDefault(disk))]));
                 return new() { Snapshot = made, Snapshots = List(task.Unit) };
+            case DataAction.Verify when task.Options.IsSample:
+                return new() { Check = new() };
             case DataAction.Check or DataAction.Verify or DataAction.Download:
                 return Read(task, machine);
             case DataAction.Install when _downloads.Remove((machine, task.Unit), out int[]? content):
                 disks.Zip(content).ToList().ForEach(pair => Disks[pair.First] = pair.Second);
                 _generations[(machine, task.Unit)] = task.Generation;
+                Vanished.ExceptWith(task.Data);
                 return new();
             case DataAction.Probe:
                 Probes.Add(machine);
@@ -69,7 +82,7 @@ internal sealed class SimulatedVault(TimeProvider time)
             _downloads[(machine, task.Unit)] = Saved.Find(saved => saved.Snapshot == found).Content;
         }
 
-        return new() { Snapshot = found };
+        return new() { Snapshot = found, Check = task is { Action: DataAction.Verify, Options.Path: null } ? new() : null };
     }
 
     private DataSnapshot[] List(string unit) =>
@@ -84,8 +97,12 @@ internal sealed class SimulatedVault(TimeProvider time)
             _running.Add(task);
             await Task.Delay(task.Action == DataAction.Backup ? vault.Pause : _workTime, time, cancel);
             _running.Remove(task);
+            vault.Tasks.Add(task);
             return vault.Failures.GetValueOrDefault(task.Action) ?? vault.CarryOut(task, machine);
         }
+
+        public Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel) =>
+            Task.FromResult<PlaceSight?>(vault.Vanished.Contains(place.Key) ? new(null, HasFiles: false) : new("1", HasFiles: true));
 
         public bool IsPausing(DataTask task) => task.Action == DataAction.Backup && _running.Contains(task);
 

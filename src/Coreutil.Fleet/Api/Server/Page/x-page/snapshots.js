@@ -11,8 +11,10 @@ const describe = snapshot => `${snapshot.id}, ${time(snapshot.time)}, ${amount(s
 export async function readSnapshots(unit) {
   if (!unit?.options?.some(option => option.section === 'X-Fleet' && option.name === 'Backup')) return [];
   try {
-    const [{ error, warnings = [], snapshots = [] } = {}] = await read(path`x-data/backups?unitName=${unit.name}`);
+    const [{ error, lastBackup, proof = {}, warnings = [], snapshots = [] } = {}] = await read(path`x-data/backups?unitName=${unit.name}`);
     const notes = error ? [`The last backup has failed: ${error}`] : warnings;
+    if (proof.error) notes.unshift(`The last check has failed: ${proof.error}`);
+    if (lastBackup) notes.unshift(`Last backup: ${time(lastBackup)}. Last proof: ${proof.passed ? time(proof.passed) : 'none yet'}.`);
     return [...notes, ...snapshots.length ? snapshots.map(describe) : ['There is no snapshot yet.']];
   } catch (failure) {
     return [`The snapshots cannot be read: ${failure.message}`];

@@ -1,0 +1,106 @@
+using Coreutil.Fleet.Backups.Work;
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Containers.Images;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Backups;
+
+/// <summary>Finds the files of volumes and directories on this machine.</summary>
+internal sealed class DataLocator(Func<EngineClient> useEngine, LastingVolumes? imageVolumes, TimeProvider time)
+{
+    private static readonly TimeSpan _lookTimeout = TimeSpan.FromSeconds(10);
+
+    /// <param name="creates">A missing volume is made.</param>
+    public async Task<string> LocateAsync(DataPlace place, bool creates, CancellationToken cancel)
+    {
+        if (place.Kind != DataKind.Volume)
+        {
+            return place.HostPath ?? place.Name;
+        }
+
+        if (creates && !await HasVolumeAsync(place.Name, cancel))
+        {
+            await useEngine().RunAsync(["volume", "create", "--", place.Name], cancel);
+        }
+
+        const string Format = "{{.Driver}} {{len .Options}} {{.Mountpoint}}";
+        string[] lines = await useEngine().RunAsync(["volume", "inspect", "--format", Format, "--", place.Name], cancel);
+        return lines.FirstOrDefault("").Split(' ', 3) is ["local", "0", ['/', ..] path]
+            ? path
+            : throw new IOException($"{place} has a driver or options of its own, so fleet cannot reach its files: use a plain volume");
+    }
+
+    /// <inheritdoc cref="WorkOrder.ImageVolumes"/>
+    public async Task<Dictionary<string, string?>> ListImageVolumesAsync(DataTask task, CancellationToken cancel)
+    {
+        var found = new Dictionary<string, string?>();
+        if (task.Bounds.Container is not { Image: { } image } container)
+        {
+            return found;
+        }
+
+        foreach (string path in (await ReadDeclaredAsync(image, cancel)).Except(container.Mounts.Keys))
+        {
+            string? name = container.DiscardsVolumes ? null : imageVolumes?.FindLast(task.Unit, path);
+            found[path] = name is null ? null : await FindAsync(new(DataKind.Volume, name), cancel);
+        }
+
+        return found;
+    }
+
+    /// <inheritdoc cref="IDataWorker.LookAsync"/>
+    public async Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(_lookTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        var limit = either.Token;
+        try
+        {
+            // A network file system can block for ever.
+            return await Task.Run(ReadAsync, limit).WaitAsync(limit);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure) || (failure is OperationCanceledException && late.IsCancellationRequested))
+        {
+            return null;
+        }
+
+        async Task<PlaceSight> ReadAsync()
+        {
+            // With DynamicUser=, only the unit's next start may link the directory into /var/lib.
+            string? ofDynamicUser = place.Kind == DataKind.StateDirectory ? $"/var/lib/private/{place.Name}" : null;
+            string?[] paths = [await FindAsync(place, limit), ofDynamicUser];
+            return Array.Find(paths, Exists) is { } path
+                ? new(await new FileTools(time, limit).IdentifyAsync(path), FileTools.HasFiles(path))
+                : new(Identity: null, HasFiles: false);
+        }
+
+        // The link to a disk that is not mounted counts as missing.
+        static bool Exists(string? path) => Path.Exists(path) && Path.Exists(File.ResolveLinkTarget(path, true)?.FullName ?? path);
+    }
+
+    /// <summary>Returns null for a volume that does not exist.</summary>
+    private async Task<string?> FindAsync(DataPlace place, CancellationToken cancel) =>
+        place.Kind == DataKind.Volume && await HasVolumeAsync(place.Name, cancel)
+            ? await LocateAsync(place, creates: false, cancel)
+            : place.HostPath;
+
+    private async Task<bool> HasVolumeAsync(string name, CancellationToken cancel) =>
+        (await useEngine().RunAsync(["volume", "ls", "-q"], cancel)).Contains(name);
+
+    private async Task<IEnumerable<string>> ReadDeclaredAsync(string image, CancellationToken cancel)
+    {
+        const string Format = "{{range $path, $_ := .Config.Volumes}}{{println $path}}{{end}}";
+        try
+        {
+            string[] lines = await useEngine().RunAsync(["image", "inspect", "--format", Format, "--", image], cancel);
+            return lines.Where(line => line.StartsWith('/')).Select(line => line.TrimEnd('/'));
+        }
+        catch (IOException)
+        {
+            // The image of an unloaded unit may be gone, and its named data still needs the backup.
+            return [];
+        }
+    }
+}

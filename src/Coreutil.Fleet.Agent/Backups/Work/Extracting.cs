@@ -1,0 +1,68 @@
+using Coreutil.Fleet.Fetching;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
+
+namespace Coreutil.Fleet.Backups.Work;
+
+/// <summary>Fetches one file or directory of a snapshot into a directory of this machine. It replaces no file.</summary>
+/// <param name="files">Has no cancellation, so that an aborted task still cleans up.</param>
+internal sealed class Extracting(DataTask task, Restic restic, FileTools files)
+{
+    private readonly string _path = Path.GetFullPath(task.Options.Path!, "/").TrimEnd('/');
+
+    public async Task<DataResult> RunAsync()
+    {
+        string into = await files.ResolveAsync(Path.TrimEndingDirectorySeparator(Path.GetFullPath(task.Options.Into!)));
+        string destination = Path.Combine(into, Path.GetFileName(_path));
+        if (Path.Exists(destination))
+        {
+            throw new IOException($"{destination} exists already: choose another directory with --into");
+        }
+
+        var choice = await SnapshotChoice.MakeAsync(task, restic);
+        string side = FileTools.SideOf(destination);
+        string scratch = Path.Combine(side, DataWork.Scratch);
+        var reader = new SnapshotReader(choice.Restic, choice.Snapshot, scratch, files);
+        string[] candidates = ListCandidates(await reader.ReadManifestAsync());
+        Directory.CreateDirectory(into, Disk.Private);
+        await files.CreateSideAsync(destination);
+        try
+        {
+            await files.RemoveBesideAsync(destination, DataWork.Scratch);
+            await choice.Restic.RestoreAsync(choice.Snapshot, scratch, makesHoles: false, candidates);
+            string found = ChooseFound(Array.FindAll(candidates, candidate => Path.Exists(scratch + candidate)), choice.Snapshot);
+            Directory.Move(Path.Join(await reader.LocateAsync(Path.GetDirectoryName(found)!), Path.GetFileName(found)), destination);
+            Disk.SyncFileSystemOf(into);
+        }
+        finally
+        {
+            await files.RemoveBesideAsync(destination, DataWork.Scratch);
+            await files.RunAsync("rmdir", "--ignore-fail-on-non-empty", side, Path.GetDirectoryName(side)!);
+        }
+
+        return new() { Snapshot = choice.Snapshot, Warnings = choice.Warnings };
+    }
+
+    /// <summary>An absolute path is one of the machine or the container. A relative one may lie in each volume and directory.</summary>
+    private string[] ListCandidates(Manifest manifest)
+    {
+        bool isRelative = !task.Options.Path!.StartsWith('/');
+        var mounts = (task.Bounds.Container?.Mounts ?? []).ToLookup(mount => mount.Value, mount => mount.Key);
+        var candidates =
+            from entry in manifest.Entries
+            from root in isRelative ? [""] : mounts[entry.Data].Concat(entry.ListRoots())
+            where FileTools.IsIn(_path, root)
+            select Path.Combine("/", entry.Path) + _path[root.Length..];
+        var tops = manifest.Entries.Select(one => mounts[one.Data].FirstOrDefault() ?? DataPlace.Parse(one.Data).HostPath ?? one.Data);
+        return candidates.Distinct().ToArray() is [_, ..] some
+            ? some
+            : throw new IOException($"the snapshot has only {string.Join(" and ", tops)}: name a path in there, or a relative one");
+    }
+
+    private string ChooseFound(string[] found, DataSnapshot snapshot) => found switch
+    {
+        [var only] => only,
+        [] => throw new IOException($"the snapshot {snapshot.Id} lacks {task.Options.Path}: check the name, or try an earlier --snapshot"),
+        _ => throw new IOException($"several directories of the unit have {task.Options.Path}: give its absolute path"),
+    };
+}

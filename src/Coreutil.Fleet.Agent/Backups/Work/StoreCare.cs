@@ -1,0 +1,155 @@
+using Coreutil.Fleet.Jobs.Backups;
+
+namespace Coreutil.Fleet.Backups.Work;
+
+/// <summary>
+/// Checks and repairs an opened repository. restic uploads nothing that its index lists, so after the store has lost one file, each
+/// later snapshot would lack it too.
+/// </summary>
+/// <param name="isDamaged">An earlier check has found damage.</param>
+/// <param name="repair">The command that repairs this repository, for the errors.</param>
+public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
+{
+    private const string Structure = "--with-cache";
+    private const string Sample = "--read-data-subset=100M";
+    private const string AllData = "--read-data";
+    private const int MostNamed = 10;
+
+    /// <summary>Null until a check has failed, or has proved the repository.</summary>
+    public StoreCheck? Result { get; private set; }
+
+    /// <summary>Nothing may expire then, because the oldest snapshot may be the only whole one.</summary>
+    public bool IsDamaged => Result is { IsDamaged: true } || (isDamaged && Result is not { Error: null });
+
+    internal static StoreCare For(DataTask task, Restic restic) =>
+        new(restic, task.IsStoreDamaged, $"fleetctl data backup --repair {task.Source ?? task.Unit}");
+
+    /// <summary>Reads a sample of the data, or all of it after damage. Returns the error, or null.</summary>
+    public async Task<string?> ProveAsync() => (Result = await CheckAsync(IsDamaged ? AllData : Sample)).Error;
+
+    /// <summary>Returns the snapshot only if the store has all that it consists of.</summary>
+    /// <param name="upload">Makes the snapshot.</param>
+    public async Task<DataSnapshot> SaveAsync(Func<Task<DataSnapshot>> upload, DataOptions options)
+    {
+        if (options.Repairs && await restic.TryAsync("rebuild-index") is { } error)
+        {
+            throw new IOException($"cannot rebuild the index of the repository {restic.Access.Name}: {error}");
+        }
+
+        var saved = await NotingDamageAsync(upload);
+        await (options.Repairs ? FinishRepairAsync(options.ForgetsDamaged) : RequireWholeAsync(saved));
+        return saved;
+    }
+
+    /// <summary>The cheap check of the structure is enough for a sound repository. In any other the snapshot is read.</summary>
+    internal async Task RequireWholeAsync(DataSnapshot snapshot)
+    {
+        var check = await CheckAsync(Structure);
+        if (check.Error is null && !isDamaged)
+        {
+            return;
+        }
+
+        // The recorded damage has the better advice, because its check has read the data.
+        Result = check.IsDamaged && !isDamaged ? check : null;
+        try
+        {
+            await restic.ReadThroughAsync(snapshot);
+        }
+        catch (IOException failure) when (restic.Errors.IsDamaged)
+        {
+            throw new IOException($"the snapshot {snapshot.Id} cannot be restored, because {Describe(failure.Message)}", failure);
+        }
+    }
+
+    /// <summary>Adds the repair to the error of work that has met damage.</summary>
+    internal async Task<T> NotingDamageAsync<T>(Func<Task<T>> work)
+    {
+        try
+        {
+            return await work();
+        }
+        catch (IOException failure) when (restic.Errors.IsDamaged && Result is null)
+        {
+            Result = new(Describe(failure.Message), IsDamaged: true);
+            throw new IOException(Result.Error, failure);
+        }
+    }
+
+    /// <summary>Only a fault is confirmed under the lock, which keeps out the prune of another machine, but also its backups.</summary>
+    private async Task<StoreCheck> CheckAsync(string extent)
+    {
+        string? error = await restic.TryAsync("check", extent, "--no-lock");
+        if (error is not null)
+        {
+            error = await restic.TryAsync("check", extent);
+        }
+
+        if (error is null)
+        {
+            return new();
+        }
+
+        return restic.Errors.IsDamaged
+            ? new(Describe(error), IsDamaged: true)
+            : new($"cannot check the repository {restic.Access.Name} ({error}): check the secret {restic.Access.Secret} and its store");
+    }
+
+    private string Describe(string error)
+    {
+        string repository = $"the repository {restic.Access.Name}";
+        if (restic.Errors.CorruptFiles.Count > 0)
+        {
+            string files = string.Join(' ', restic.Errors.CorruptFiles.Select(file => $"{file}*"));
+            return $"{repository} has damaged files: move {files} out of it, and run '{repair}'";
+        }
+
+        string cause = restic.Errors.MissingPack is { } pack ? $"has lost the pack {pack}" : $"is damaged ({error})";
+        return $"{repository} {cause}: run '{repair}'";
+    }
+
+    /// <summary>The new snapshot has brought back each lost file that the machine still has.</summary>
+    private async Task FinishRepairAsync(bool forgetsDamaged)
+    {
+        Result = await CheckAsync(AllData);
+        var damaged = Result.IsDamaged && restic.Errors.CorruptFiles.Count == 0 ? await FindDamagedAsync(restic.All!) : [];
+        string[] own = [.. damaged.Where(restic.Owner.Owns).Select(snapshot => snapshot.Id)];
+        if (forgetsDamaged && own.Length > 0)
+        {
+            string? refusal = await restic.ForgetAsync(own);
+            await (refusal is null ? FinishRepairAsync(forgetsDamaged: false) : throw new IOException($"the snapshots stay: {refusal}"));
+            return;
+        }
+
+        if (damaged.Length > 0)
+        {
+            string ids = string.Join(' ', damaged.Take(MostNamed).Select(snapshot => snapshot.Id));
+            string advice = own.Length > 0
+                ? $"give them up with '{repair} --forget-damaged'"
+                : "they belong to another cluster, so repair them there, or use 'restic forget'";
+            Result = Result with { Error = $"{damaged.Length} of the earlier snapshots have lost files for good ({ids}): {advice}" };
+        }
+
+        if (Result.Error is { } error)
+        {
+            throw new IOException(error);
+        }
+    }
+
+    /// <summary>"stats" fails at the first blob that the index lacks, so halving finds the snapshots without a download.</summary>
+    private async Task<DataSnapshot[]> FindDamagedAsync(DataSnapshot[] suspects)
+    {
+        if (await restic.TryAsync(["stats", "--mode=raw-data", .. suspects.Select(snapshot => snapshot.Id)]) is not { } error)
+        {
+            return [];
+        }
+
+        if (!restic.Errors.IsDamaged)
+        {
+            throw new IOException(error);
+        }
+
+        int half = suspects.Length / 2;
+        return half == 0 ? suspects : [.. await FindDamagedAsync(suspects[..half]), .. await FindDamagedAsync(suspects[half..])];
+    }
+}

@@ -1,0 +1,42 @@
+using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
+
+namespace Coreutil.Tests.Fleet.Simulation.Data;
+
+// docs/reference/data.md, "Vanished data".
+public sealed class VanishedDataTests
+{
+    [Theory]
+    [InlineData("stop", null)]
+    [InlineData("stop", "data use --empty db")]
+    [InlineData("unload", "data use --empty db")]
+    [InlineData("stop", "data restore db")]
+    public void A_strict_unit_waits_for_its_files_a_restore_or_an_empty_start(string stop, string? remedy)
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Type($"{stop} db");
+        fleet.Vault.Vanished.Add("state:db");
+
+        fleet.Fails("start db", "waits for its data state:db, which has vanished");
+        fleet.Pass(30);
+        Assert.Single(fleet.Runs);
+
+        fleet.Vault.Vanished.RemoveWhere(_ => remedy is null);
+        fleet.Type(remedy is null ? [] : [remedy]);
+        fleet.Until(() => fleet.Runs.Count == 2);
+        Assert.Equal("state:db/m2/current", fleet.Copies());
+    }
+
+    [Theory]
+    [InlineData("Sticky=true", "list-units")]
+    [InlineData("Sticky=strict", "data forget db")]
+    public void A_unit_that_is_not_strict_or_whose_data_is_forgotten_starts(string demands, string command)
+    {
+        using var fleet = new ScriptedFleet();
+        fleet.Type($"start {fleet.Write("db.service", Service($"{demands}\nMachineID=m2"))}", "unload db", command);
+        fleet.Vault.Vanished.Add("state:db");
+
+        fleet.Type("start db");
+
+        Assert.Equal(2, fleet.Runs.Count);
+    }
+}
