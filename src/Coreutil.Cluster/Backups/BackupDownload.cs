@@ -111,7 +111,9 @@ public sealed class BackupDownload(string file, string directory, Action<string>
             using var stream = File.OpenRead(file);
             byte[] value = new byte[LargestFile];
             int length = stream.ReadAtLeast(value, value.Length, throwOnEndOfStream: false);
-            return length < LargestFile ? new($"file {file}", value[..length], RemoteBackup.Repository) : throw new IOException("too large");
+            return length < LargestFile
+                ? new($"file {file}", value[..length], RemoteBackup.Repository)
+                : throw new IOException("it is too large");
         }
         catch (InvalidDataException unusable)
         {

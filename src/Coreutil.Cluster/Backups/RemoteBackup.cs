@@ -84,13 +84,15 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
             var restic = await OpenAsync(secret, mayCreate: false);
             care = new(restic, proof.IsDamaged, "coreutil setup backup --repair");
             var files = new DirectoryInfo(local.Location).GetFiles("*", SearchOption.AllDirectories);
-            var planned = new DataSnapshot("", time.GetUtcNow(), Generation: 1, files.Length, files.Sum(file => file.Length), TimeSpan.Zero);
+            long bytes = files.Sum(file => file.Length);
+            var planned = new DataSnapshot("", time.GetUtcNow(), Generation: 1, files.Length, bytes, TimeSpan.Zero);
             var saved = await care.SaveAsync(() => restic.SaveAsync(planned, local.Location, ["."], rereads: true), Options);
 
             // The next backup may be a day away.
             bool isProven = proof.Error is null && proof.Passed + StoreProof.Interval > time.GetUtcNow().AddDays(1);
             string? fault = isProven || care.Result is not null ? care.Result?.Error : await care.ProveAsync();
-            string? expiry = fault is null && local.MissingUploads.Length == 0 ? await restic.ExpireAsync(BackupSettings.DefaultKeep) : null;
+            bool isWhole = fault is null && local.MissingUploads.Length == 0;
+            string? expiry = isWhole ? await restic.ExpireAsync(BackupSettings.DefaultKeep) : null;
             string? warning = fault ?? await FindExposureAsync(secret) ?? expiry ?? restic.Access.Warning;
             return (local with { Snapshot = saved.Id, Cluster = saved.Cluster, Warning = warning }, care.Result);
         }

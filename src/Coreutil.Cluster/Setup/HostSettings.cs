@@ -48,7 +48,8 @@ internal sealed record HostSettings(string StoreVariables, string FleetVariables
         {
             var values = ReadValues();
             var given = IngressConfig.Options.Select(option => (option.Name, Variable: FleetConfigReader.VariableOf(option.Name)))
-                .Where(option => values.ContainsKey(option.Variable)).ToDictionary(option => option.Name, option => values[option.Variable]);
+                .Where(option => values.ContainsKey(option.Variable))
+                .ToDictionary(option => option.Name, option => values[option.Variable]);
             try
             {
                 return IngressConfig.Of(given) is { IsEnabled: true } ingress ? ingress.FormatOptions() : null;

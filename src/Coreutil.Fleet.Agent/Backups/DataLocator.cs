@@ -61,7 +61,7 @@ internal sealed class DataLocator(Func<EngineClient> useEngine, LastingVolumes? 
             // A network file system can block for ever.
             return await Task.Run(ReadAsync, limit).WaitAsync(limit);
         }
-        catch (Exception failure) when (ExpectedFailure.Is(failure) || (failure is OperationCanceledException && late.IsCancellationRequested))
+        catch (Exception failure) when (ExpectedFailure.Is(failure) || late.IsCancellationRequested)
         {
             return null;
         }

@@ -34,7 +34,7 @@ public sealed record DataCopy(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsLost { get; init; }
 
-    /// <summary>The bytes of the files that restores and moves have set aside there, by their paths. Only measured copies have it.</summary>
+    /// <summary>The bytes of the files that restores and moves have set aside there, by their paths, if measured.</summary>
     public Dictionary<string, long?>? SetAside { get; init; }
 }
 

@@ -43,7 +43,8 @@ public static class SecretPins
         var settings = ApplicationSettings.Read(name, bare).Settings;
         var versions = settings.Credentials.Select(find).OfType<SecretVersion>().Select(version => version.ToString());
         bool declines = settings.Backup?.Secret == BackupSettings.None && find(BackupSettings.None) is null;
-        var pins = versions.Concat(declines ? [NoBackupSecret] : []).Select(pin => new UnitOption(XFleetRequirements.Section, Setting, pin));
+        var pins = versions.Concat(declines ? [NoBackupSecret] : [])
+            .Select(pin => new UnitOption(XFleetRequirements.Section, Setting, pin));
         string text = new UnitFile(bare.Options.AddRange(pins)).Serialise();
         return new(UnitText.HashOf(text), text);
     }

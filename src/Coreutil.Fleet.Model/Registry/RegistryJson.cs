@@ -8,7 +8,6 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Units;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Registry;

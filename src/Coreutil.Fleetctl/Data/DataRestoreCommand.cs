@@ -60,7 +60,7 @@ internal sealed class DataRestoreCommand(FleetctlSession session)
     {
         if (parsed.GetValue(_lost))
         {
-            return FindGiven(_snapshot, _from, _inPlace, _path, _into) is { } single ? $"{single} is for one unit, and not for --lost" : null;
+            return FindGiven(_snapshot, _from, _inPlace, _path, _into) is { } single ? $"{single} is for one unit, not for --lost" : null;
         }
 
         if (parsed.GetRequiredValue(_words).Length != 1)

@@ -33,7 +33,8 @@ internal static class SnapshotTable
         }
 
         // Scripts read the two tables, so the rest goes to standard error.
-        var lines = reports.Where(report => report.LastBackup is not null).Select(report => DescribeTimes(report, context.Time.GetUtcNow()));
+        var now = context.Time.GetUtcNow();
+        var lines = reports.Where(report => report.LastBackup is not null).Select(report => DescribeTimes(report, now));
         foreach (string line in lines.Concat(isForPeople ? copies.SelectMany(DescribeAside) : []))
         {
             await context.Error.WriteLineAsync(line);

@@ -16,7 +16,9 @@ public sealed partial class SharedStoreTests(ITestOutputHelper output)
         BackupSite.SkipUnlessSoaking();
         await using var first = new NodeCluster();
         await using var second = new NodeCluster { Store = first.Store };
-        var stories = await Task.WhenAll(TellAsync(first), TellAsync(second));
+
+        // restic cannot create one repository from two places in the same second.
+        string[] stories = await Task.WhenAll(TellAsync(first, TimeSpan.Zero), TellAsync(second, TimeSpan.FromSeconds(40)));
         string unit = Path.GetFileName(Directory.GetDirectories(first.Store).MaxBy(one => Directory.GetFiles($"{one}/snapshots").Length))!;
         string restic = $"RESTIC_PASSWORD=opensesame restic --no-cache -r '{first.Store}/{unit}'";
         var before = await ListAsync(restic);
@@ -41,8 +43,9 @@ public sealed partial class SharedStoreTests(ITestOutputHelper output)
         Assert.Equal([clusters[1]], expired.Distinct());
     }
 
-    private static async Task<string> TellAsync(NodeCluster cluster)
+    private static async Task<string> TellAsync(NodeCluster cluster, TimeSpan delay)
     {
+        await cluster.PauseAsync(delay);
         await cluster.StartAsync(hasWorkers: false);
         var user = new RandomUser(cluster, Seed);
         await user.RunAsync(moves: 1);

@@ -46,7 +46,8 @@ public sealed partial class OverviewTests
     public async Task The_dialog_of_a_unit_shows_its_snapshots_and_a_failed_backup()
     {
         const string Snapshot = """{"id":"5c0e9a41","time":"2026-01-01T00:00:00Z","generation":1,"files":2,"bytes":9,"pause":"00:00:00"}""";
-        const string Record = $$"""{"unit":"db.service","error":"the store is away","snapshots":[{{Snapshot}}]}""";
+        const string Proof = """ "lastSuccess":"2026-01-01T00:00:00Z","proof":{"error":"a pack is lost"}""";
+        const string Record = $$"""{"unit":"db.service",{{Proof}},"error":"the store is away","snapshots":[{{Snapshot}}]}""";
         await using var browser = await Browser.StartAsync(_directory["profile"]);
         await using var cluster = await FleetCluster.StartNamedAsync(_directory, 1, _slow);
         string file = await cluster.WriteUnitAsync("db.service", $"{Service}StateDirectory=db\n[X-Fleet]\nBackup=vault\nMachineID=none\n");

@@ -37,8 +37,12 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
             if (await FindSettingsAsync(tree) is { } file)
             {
                 string cause = $"the file {file} of {entry.Data} names a directory of {order.Task.Source}, so the copy could write there";
-                string advice = $"stop {order.Task.Unit}, restore again, and correct that file before the start";
-                warnings.Insert(0, source.CopyStarts ? throw new IOException($"{cause}: {advice}") : $"{cause}: correct it before the start");
+                if (source.CopyStarts)
+                {
+                    throw new IOException($"{cause}: stop {order.Task.Unit}, restore again, and correct that file before the start");
+                }
+
+                warnings.Insert(0, $"{cause}: correct it before the start");
             }
         }
 
@@ -82,7 +86,8 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
         await files.FindAsync([tree, "-mindepth", "1", "-type", "f", "-name", "*.pid", "-size", "1", "-print0"], found.Add);
         foreach (string file in found.Select(FileTools.TextOf).Where(File.Exists))
         {
-            if (int.TryParse(File.ReadLines(file).FirstOrDefault(), CultureInfo.InvariantCulture, out int pid) && Path.Exists($"/proc/{pid}"))
+            string? first = File.ReadLines(file).FirstOrDefault();
+            if (int.TryParse(first, CultureInfo.InvariantCulture, out int pid) && Path.Exists($"/proc/{pid}"))
             {
                 File.Delete(file);
             }

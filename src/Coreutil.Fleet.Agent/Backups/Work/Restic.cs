@@ -170,7 +170,8 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         {
             if (ResticErrors.Field(line, "type") == "file")
             {
-                onFile(ResticErrors.Field(line, "path")!, long.Parse(ResticErrors.Field(line, "size") ?? "0", CultureInfo.InvariantCulture));
+                long length = long.Parse(ResticErrors.Field(line, "size") ?? "0", CultureInfo.InvariantCulture);
+                onFile(ResticErrors.Field(line, "path")!, length);
             }
         }
     }
@@ -213,7 +214,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
                 await run();
                 return;
             }
-            catch (ToolException busy) when (attempt < MostLockAttempts && busy.Message.Contains("already locked", StringComparison.Ordinal))
+            catch (ToolException) when (Errors.IsLocked && attempt < MostLockAttempts)
             {
                 await Task.Delay(attempt == 0 ? TimeSpan.Zero : _lockPause, time, cancel);
                 await UnlockAsync();

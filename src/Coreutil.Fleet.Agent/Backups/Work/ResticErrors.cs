@@ -21,6 +21,8 @@ internal sealed partial class ResticErrors
 
     public bool RefusesDeletion { get; private set; }
 
+    public bool IsLocked { get; private set; }
+
     public bool IsFull { get; private set; }
 
     public bool HasVanishedFiles { get; private set; }
@@ -74,6 +76,7 @@ internal sealed partial class ResticErrors
         MissingPack ??= missing.Success ? missing.Groups["id"].Value : null;
         RefusesDeletion |= isRefusal;
         RetriesInVain |= (missing.Success || isRefusal) && line.Contains("retrying after", StringComparison.Ordinal);
+        IsLocked |= line.Contains("already locked", StringComparison.Ordinal);
         IsFull |= Full().IsMatch(line);
         IsDamaged |= OtherDamage().IsMatch(line);
         return line.Length > 0 && !Summary().IsMatch(line);

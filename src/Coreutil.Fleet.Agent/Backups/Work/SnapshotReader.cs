@@ -57,7 +57,8 @@ internal sealed class SnapshotReader(Restic restic, DataSnapshot snapshot, strin
     }
 
     /// <summary>restic makes a hole of all zeros, also of the room that a database has reserved. So only sparse data gets holes.</summary>
-    private async Task<bool> MakesHolesAsync() => snapshot.Holes > (snapshot.Bytes - snapshot.Linked) / 2 && await restic.CanMakeHolesAsync();
+    private async Task<bool> MakesHolesAsync() =>
+        snapshot.Holes > (snapshot.Bytes - snapshot.Linked) / 2 && await restic.CanMakeHolesAsync();
 
     private void Compare(Manifest manifest, ManifestEntry entry, long count, long bytes)
     {

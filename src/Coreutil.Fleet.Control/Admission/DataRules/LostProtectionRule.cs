@@ -5,7 +5,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>Names each way in which a command ends or weakens a unit's backups. A rollback does that with a file that nobody reads.</summary>
+/// <summary>Names each way in which a command ends or weakens a unit's backups. Nobody reads the file of a rollback.</summary>
 internal sealed class LostProtectionRule : IAdmissionRule
 {
     private const int ComparedTimes = 200;

@@ -110,7 +110,8 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
         if (request.Options.IsInPlace)
         {
             string elsewhere = $"--in-place replaces the files on the machine that has {job.Name}: leave it out for another machine";
-            return stays ? (RunOf(request, group, home, to, [.. _inPlace.Select(action => Step(action, job, to))]), null) : (null, elsewhere);
+            var steps = Array.ConvertAll(_inPlace, action => Step(action, job, to));
+            return stays ? (RunOf(request, group, home, to, steps), null) : (null, elsewhere);
         }
 
         // The other databases of a group lose nothing in a restore, unless their machine is lost too.

@@ -26,7 +26,7 @@ internal sealed class DataRules(ClusterState state)
             if ((job.Requirements.IsSticky || job.Name == request.Unit) && (!isCovered || job.Application.KeepsImageVolumes))
             {
                 string units = string.Join(' ', group.Select(one => one.Name));
-                string otherwise = request.Kind == DataRunKind.Restore ? $"; if that data is lost, first run 'fleetctl unload {units}'" : "";
+                string otherwise = request.Kind == DataRunKind.Restore ? $"; if it is lost, first run 'fleetctl unload {units}'" : "";
                 return $"{subject} has no Backup=, so its data cannot move: add that line to [X-Fleet], and deploy it{otherwise}";
             }
 

@@ -208,7 +208,7 @@ internal sealed class DataStages(DataRun run, ClusterState state)
     private string? FindLostNeed(Job job)
     {
         var needed = new DependencyGraph(state.Jobs, [job.Name]).FindNeeded(job.Name).ToHashSet();
-        var lost = state.Jobs.Values.FirstOrDefault(other => needed.Contains(other.Service) && DataTexts.FindStuck(other, state) is not null);
+        var lost = state.Jobs.Values.FirstOrDefault(one => needed.Contains(one.Service) && DataTexts.FindStuck(one, state) is not null);
         return lost is null ? null : $", and it needs {lost.Name}, which waits for its data: restore that too";
     }
 }

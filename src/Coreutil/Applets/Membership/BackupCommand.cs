@@ -37,9 +37,10 @@ internal static class BackupCommand
 
         async Task<BackupResult> RunAsync(ParseResult parsed, CancellationToken cancel)
         {
+            bool forgetsDamaged = parsed.GetValue(forgets);
             var steps = new BackupSteps(parsed.GetValue(keep), context.Progress, context.Time)
             {
-                Options = new() { Repairs = parsed.GetValue(repairs) || parsed.GetValue(forgets), ForgetsDamaged = parsed.GetValue(forgets) },
+                Options = new() { Repairs = parsed.GetValue(repairs) || forgetsDamaged, ForgetsDamaged = forgetsDamaged },
             };
             var result = await run(steps, parsed, FullPathOf(parsed.GetValue(directory)), cancel);
             Array.ForEach(result.Deleted, old => context.Error.WriteLine($"{applet}: deleted {old}"));

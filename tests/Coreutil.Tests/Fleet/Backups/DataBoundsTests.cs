@@ -37,8 +37,8 @@ public sealed class DataBoundsTests : IDisposable
     [InlineData("/etc", "refused")]
     [InlineData("/var/log/db", "named")]
     [InlineData("/var/lib/db/uploads", "covered")]
-    public async Task So_is_a_writable_path(string path, string expected) =>
-        Assert.Equal(expected, await JudgeAsync(_store.OrderOf(_move with { Bounds = _move.Bounds with { WritablePaths = [path] } }), path));
+    public async Task So_is_a_writable_path(string path, string expected) => Assert.Equal(
+        expected, await JudgeAsync(_store.OrderOf(_move with { Bounds = _move.Bounds with { WritablePaths = [path] } }), path));
 
     [Theory]
     [InlineData("/etc", "refused")]
@@ -82,8 +82,8 @@ public sealed class DataBoundsTests : IDisposable
     [InlineData("trial", "state:trial-wal state:trial-db")]
     [InlineData("pr-7", "volume:pr-7-wal state:other")]
     [InlineData(null, "state:wal state:db")]
-    public void Directories_go_together_without_the_prefix_of_their_application(string? app, string data) =>
-        Assert.Equal(_shop.Reverse(), new Manifest("shop-db.service", 1, "", true, _shop).Match(_move with { App = app, Data = data.Split() }));
+    public void Directories_go_together_without_the_prefix_of_their_application(string? app, string data) => Assert.Equal(
+        _shop.Reverse(), new Manifest("shop-db.service", 1, "", true, _shop).Match(_move with { App = app, Data = data.Split() }));
 
     [Theory]
     [InlineData("/var/lib/shop-wal/log", "/var/lib/trial-wal/log")]

@@ -138,5 +138,6 @@ public sealed class ProtectionTests
         Assert.Empty(fleet.Stops);
     }
 
-    private static string Deploy(ScriptedFleet fleet, string demands) => fleet.Type($"deploy {fleet.Write("db.service", Service(demands))}");
+    private static string Deploy(ScriptedFleet fleet, string demands) =>
+        fleet.Type($"deploy {fleet.Write("db.service", Service(demands))}");
 }
