@@ -59,7 +59,7 @@ public sealed class UnitFiles(
         var arriving = tasks.Where(task => task is AgentTask.Load or AgentTask.Start).Select(task => task.UnitName).Except(lacking.Keys);
         foreach (var unit in wanted.IntersectBy(arriving.ToArray(), unit => unit.Name))
         {
-            if (Data is not null && await Data.LacksFilesAsync(unit, cancel))
+            if (!orders.Copies.IsEmpty && await LacksFilesAsync(unit, cancel))
             {
                 lacking[unit.Name] = unit;
             }
@@ -115,6 +115,29 @@ public sealed class UnitFiles(
         }
 
         _wanted = wanted;
+    }
+
+    /// <summary>The unit manager also starts the loaded units that a unit needs or wants, so their files count too.</summary>
+    private async Task<bool> LacksFilesAsync(DesiredUnit unit, CancellationToken cancel)
+    {
+        var local = units.Current;
+        if (_texts.TryGetValue(unit.Hash, out string? text))
+        {
+            local = local.SetItem(unit.Name, units.Recognise(unit.Name, text));
+        }
+
+        var pulled = unit.TargetState == TargetState.Launched ? Dependents.NeedsOf(unit.Name, StartedBy) : [];
+        foreach (string owner in pulled.Where(name => local.GetValueOrDefault(name) is { IsStarted: false }).Prepend(unit.Name))
+        {
+            if (Data is not null && await Data.LacksFilesAsync(unit, owner, cancel))
+            {
+                return true;
+            }
+        }
+
+        return false;
+
+        ImmutableArray<string> StartedBy(string name) => local.TryGetValue(name, out var one) ? [.. one.Needs, .. one.Wants] : [];
     }
 
     private bool IsSupplied(DesiredUnit wanted, LocalUnit? present, Assignment orders, Action wake, CancellationToken cancel)

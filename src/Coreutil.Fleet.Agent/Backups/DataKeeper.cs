@@ -69,16 +69,18 @@ public sealed class DataKeeper(
     }
 
     /// <summary>Like <see cref="Bars"/>, for a unit that is about to be loaded or started although its files have vanished.</summary>
-    public async Task<bool> LacksFilesAsync(DesiredUnit unit, CancellationToken cancel)
+    /// <param name="owner">The unit itself, or one that its start would pull up.</param>
+    public async Task<bool> LacksFilesAsync(DesiredUnit unit, string owner, CancellationToken cancel)
     {
-        if (await Guard.FindVanishedAsync(unit.Name, cancel) is not { } copy)
+        if (await Guard.FindVanishedAsync(owner, cancel) is not { } copy)
         {
             return false;
         }
 
         string reason = $"waits for its data {copy.Data}, which has vanished from its machine; bring the files back, "
-            + $"get a backup with 'fleetctl data restore {unit.Name}', or start without them with 'fleetctl data use --empty {unit.Name}'";
-        _refusals[unit.Name] = new(unit.Hash, reason, IsFinal: true) { Vanished = copy };
+            + $"get a backup with 'fleetctl data restore {owner}', or start without them with 'fleetctl data use --empty {owner}'";
+        string text = owner == unit.Name ? reason : $"needs {owner}, which {reason}";
+        _refusals[unit.Name] = new(unit.Hash, text, IsFinal: true) { Vanished = copy };
         return true;
     }
 

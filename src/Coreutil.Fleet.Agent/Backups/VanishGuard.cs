@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Backups;
 

@@ -31,7 +31,8 @@ internal static class BackupFaults
             var job = facts.Snapshot.Jobs[unit];
             if (BackupTimes.FindFailedProof(job, record) is { } failedProof)
             {
-                string verb = record.Proof.IsDamaged ? "backup --repair" : "verify";
+                // A repair may have several steps, and the list has the whole text of the next one.
+                string verb = record.Proof.IsDamaged ? "list" : "verify";
                 yield return AlertKind.BackupCheckFailed.Of(unit, $"{unit} {failedProof}", $"fleetctl data {verb} {unit}");
             }
 

@@ -80,7 +80,8 @@ public sealed partial class RegistryData(
     /// <summary>Returns the machine of a strict unit's data if the files have vanished there, or null.</summary>
     private async Task<string?> FindEmptiedAsync(string unit, DataView[] views, ClusterState state, CancellationToken cancel)
     {
-        if (state.Jobs.TryGetValue(unit, out var job) && state.NoteOf(job, job.TargetMachine) is { Vanished: not null })
+        if (state.Jobs.TryGetValue(unit, out var job)
+            && state.Jobs.Values.Any(waiting => state.NoteOf(waiting, job.TargetMachine)?.Vanished?.Unit == unit))
         {
             return job.TargetMachine;
         }

@@ -150,5 +150,5 @@ public sealed record SupplyNote(string Hash, string Text, bool IsFinal)
     public DataResult? Result { get; init; }
 
     /// <summary>The copy whose files the unit waits for.</summary>
-    public Registry.Data.RecordedCopy? Vanished { get; init; }
+    public RecordedCopy? Vanished { get; init; }
 }

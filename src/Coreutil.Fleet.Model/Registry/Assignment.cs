@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;

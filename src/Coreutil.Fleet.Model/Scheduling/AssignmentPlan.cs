@@ -39,7 +39,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         Assignment OrdersOf(string id)
         {
             var units = UnitsOn(id, board, after);
-            var copies = units.SelectMany(job => RecordedCopy.Of(job, id, after.Data));
+            var copies = units.SelectMany(job => CopiesOf(job, id, after.Data));
             return OrdersFor(id, units, registry.StatesOn(id), snapshot.Epoch) with
             {
                 IsStandby = standbys.Contains(id),
@@ -102,4 +102,18 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         told is not null && (told.IsStandby, told.Epoch, told.Disk) == (wanted.IsStandby, wanted.Epoch, wanted.Disk)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
         && told.Units.SequenceEqual(wanted.Units) && told.Copies.SequenceEqual(wanted.Copies) && wanted.Leaving.All(told.Leaving.Contains);
+
+    private static IEnumerable<RecordedCopy> CopiesOf(Job job, string machineId, DataCatalog data)
+    {
+        if (job is not { Requirements.IsStrict: true, IsExtra: false } || DataView.RoleOf(job) != DataRole.Owner)
+        {
+            return [];
+        }
+
+        return
+            from place in NamedData.WrittenPlaces(job.Requirements.Data)
+            let stamp = data.Find(place)?.StampOn(machineId)
+            where stamp is not null
+            select new RecordedCopy(job.Name, place.Key, stamp.Value);
+    }
 }

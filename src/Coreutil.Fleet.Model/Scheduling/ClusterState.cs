@@ -144,7 +144,7 @@ public sealed record ClusterState(
     public SupplyNote? NoteOf(Job job, string? machineId)
     {
         var note = machineId is null ? null : SupplyNotes.GetValueOrDefault(job.Name)?.GetValueOrDefault(machineId);
-        bool isOverruled = note?.Vanished is { } copy && !RecordedCopy.Of(job, machineId!, Data).Contains(copy);
+        bool isOverruled = note?.Vanished is { } copy && Data.Find(DataPlace.Parse(copy.Data))?.StampOn(machineId!) != copy.Stamp;
         return note?.Hash == job.Version.On(machineId ?? "") && !isOverruled ? note : null;
     }
 

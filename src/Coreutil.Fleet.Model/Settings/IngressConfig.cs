@@ -52,13 +52,13 @@ public sealed record IngressConfig
         string?[] options =
         [
             "--ingress",
-            Ports == new IngressConfig().Ports ? null : $"--ingress-ports={Ports.Http},{Ports.Https}",
-            TrustedProxies.IsEmpty ? null : $"--ingress-trusted-proxies={string.Join(',', TrustedProxies)}",
+            Ports == new IngressConfig().Ports ? null : $"--ingress-ports {Ports.Http},{Ports.Https}",
+            TrustedProxies.IsEmpty ? null : $"--ingress-trusted-proxies {string.Join(',', TrustedProxies)}",
             LogsRequests ? "--ingress-log" : null,
-            AcmeEmail is null ? null : $"--acme-email={AcmeEmail}",
-            AcmeUrl is null ? null : $"--acme-url={AcmeUrl.OriginalString}",
+            AcmeEmail is null ? null : $"--acme-email {ShellWord.Quote(AcmeEmail)}",
+            AcmeUrl is null ? null : $"--acme-url {ShellWord.Quote(AcmeUrl.OriginalString)}",
         ];
-        return ShellWord.Join(options.OfType<string>());
+        return string.Join(' ', options.OfType<string>());
     }
 
     /// <summary>Returns a warning if the CA is Let's Encrypt and will refuse the contact, or null. Other CAs have other rules.</summary>

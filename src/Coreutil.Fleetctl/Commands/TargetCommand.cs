@@ -115,6 +115,7 @@ internal static class TargetCommand
             // The first answer is a forecast, and the machines may change before the engine acts.
             var data = new DataWarnings(api, context);
             string[] waiting = await data.TellAsync(all, cancel);
+            Array.ForEach(waiting, name => before.Remove(name));
             int code = await WaitAsync(api, context, request, before, sent.RemoveRange(waiting), cancel);
             await data.TellAsync(request.Policy.IsNotWaiting ? [] : sent, cancel);
             return waiting.Length > 0 ? ExitCode.Failure : code;

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
+using Coreutil.Units;
 
 namespace Coreutil.Fleetctl.Data;
 
@@ -50,6 +51,7 @@ internal static class DataCommand
             var names = await DataNames.ReadAsync(api, app.Read(parsed), withSizes: false, cancel);
             string unit = await names.FindUnitAsync(given[0], cancel);
             string? machineId = given is [_, var machine] ? names.FindMachine(machine) : null;
+            var before = await api.FindStatesAsync(unit, cancel);
             var made = await api.Data.UseDataAsync(new(unit, machineId, IsEmpty: machineId is null, parsed.GetValue(isForced)), cancel);
             string result = machineId is null ? "begins anew" : $"uses the copy on {names.Legend(machineId, isFull: false)}";
             await session.Context.Out.WriteLineAsync($"{unit} {result}. No file was deleted.");
@@ -58,7 +60,9 @@ internal static class DataCommand
                 await session.Context.Error.WriteLineAsync($"WARNING: {warning}");
             }
 
-            return await WaitAsync(api, session.Context, unit, wait.Read(parsed), cancel) ? ExitCode.Success : ExitCode.Failure;
+            // A failure from before the choice is no result of the start that follows it.
+            UnitStateEntry[] ended = [.. before.Where(state => state.Activity.IsDown())];
+            return await WaitAsync(api, session.Context, unit, ended, wait.Read(parsed), cancel) ? ExitCode.Success : ExitCode.Failure;
         }
     }
 
@@ -95,7 +99,7 @@ internal static class DataCommand
 
     /// <summary>Returns true when the unit has its desired state on the chosen copy.</summary>
     private static async Task<bool> WaitAsync(
-        IFleetApi api, AppletContext context, string name, WaitPolicy policy, CancellationToken cancel)
+        IFleetApi api, AppletContext context, string name, UnitStateEntry[] ended, WaitPolicy policy, CancellationToken cancel)
     {
         if (policy.IsNotWaiting || await api.FindUnitAsync(name, cancel) is not { DesiredState: not "inactive" } wanted)
         {
@@ -124,7 +128,7 @@ internal static class DataCommand
             var placed = await waiter.WaitForStateAsync(unit, wanted.DesiredState, policy, cancel);
             if (placed is { DesiredState: "launched", MachineId: { } machineId })
             {
-                await waiter.WaitForStartAsync(placed, machineId, before: null, policy, cancel);
+                await waiter.WaitForStartAsync(placed, machineId, Array.Find(ended, state => state.MachineId == machineId), policy, cancel);
             }
         }
     }

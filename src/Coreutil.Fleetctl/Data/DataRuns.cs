@@ -24,6 +24,13 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
     public static string PauseOf(DataSnapshot snapshot) =>
         string.Create(CultureInfo.InvariantCulture, $"{snapshot.Pause.TotalSeconds:0.00}s");
 
+    public static string SizeOf(long bytes) => bytes switch
+    {
+        1 => "1 byte",
+        < 1024 => $"{bytes} bytes",
+        _ => Resources.Size(bytes),
+    };
+
     /// <exception cref="FleetApiException">The run is refused, or has failed.</exception>
     public async Task RunAsync(DataRequest request)
     {
@@ -138,13 +145,7 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
 
     private string Describe(DataStep step, DataSnapshot snapshot, string machine, DataOptions options)
     {
-        string size = snapshot.Bytes switch
-        {
-            1 => "1 byte",
-            < 1024 => $"{snapshot.Bytes} bytes",
-            _ => Resources.Size(snapshot.Bytes),
-        };
-        string content = $"{snapshot.Id} ({size} in {snapshot.Files} {(snapshot.Files == 1 ? "file" : "files")})";
+        string content = $"{snapshot.Id} ({SizeOf(snapshot.Bytes)} in {snapshot.Files} {(snapshot.Files == 1 ? "file" : "files")})";
         string age = TimeText.Ago(TimeSpan.FromSeconds(Math.Ceiling((context.Time.GetUtcNow() - snapshot.Time).TotalSeconds)));
         return step.Action switch
         {

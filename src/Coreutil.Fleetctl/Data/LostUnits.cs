@@ -25,9 +25,10 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
             throw new FleetApiException($"{Legend(alive)} answers, so its data is not lost: restore a unit by its name");
         }
 
-        string[] saved = [.. absent.Where(one => one.IsLost && one.Job.Application.Backup is not null).Select(one => one.Job.Name)];
+        var saved = absent.Where(one => one.IsLost && one.Job.Application.Backup is not null).Select(one => one.Job.Name);
+        var graph = new DependencyGraph(jobs, jobs.Keys);
         var failed = new List<string>();
-        foreach (string unit in saved.OrderBy(new DependencyGraph(jobs, saved).RankOf))
+        foreach (string unit in saved.OrderBy(graph.RankOf))
         {
             // A restore takes tied units along, and a machine may have come back.
             if ((await ListAbsentAsync(jobs)).Any(one => one.Job.Name == unit && one.IsLost) && !await TryAsync(requestOf(unit)))
@@ -36,7 +37,7 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
             }
         }
 
-        await TellRestAsync(await ListAbsentAsync(jobs));
+        await TellRestAsync([.. (await ListAbsentAsync(jobs)).OrderByDescending(one => graph.RankOf(one.Job.Name))]);
         if (absent.Length == 0 || (named.Length > 0 && !absent.Any(one => one.IsLost)))
         {
             await context.Out.WriteLineAsync("No unit has its data on such a machine.");
@@ -90,10 +91,11 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
 
     private async Task TellRestAsync(Absent[] rest)
     {
-        foreach (string unit in rest.Where(one => one.IsLost && one.Job.Application.Backup is null).Select(one => one.Job.Name))
+        foreach (var job in rest.Where(one => one.IsLost && one.Job.Application.Backup is null).Select(one => one.Job))
         {
-            await context.Out.WriteLineAsync(
-                $"{unit} has no Backup=, and so no snapshot. To start it without its data: fleetctl data use --empty {unit}");
+            // A follower must give up its data first, but can start only after its peer.
+            string command = $"fleetctl data use --empty {(job.Requirements.Peers.IsEmpty ? "" : "--no-block ")}{job.Name}";
+            await context.Out.WriteLineAsync($"{job.Name} has no backups, and so no snapshot. To start it without its data: {command}");
         }
 
         foreach (var units in rest.Where(one => !one.IsLost).GroupBy(one => one.Machine, one => one.Job.Name))

@@ -75,7 +75,7 @@ internal static class SnapshotTable
 
     private static IEnumerable<string> DescribeAside(DataCopy copy) =>
         from aside in copy.SetAside ?? []
-        let size = aside.Value is { } bytes ? $" ({Resources.Size(bytes)})" : ""
+        let size = aside.Value is { } bytes ? $" ({DataRuns.SizeOf(bytes)})" : ""
         select PlainText.Of($"Set aside on {MachineLegend.ShortId(copy.MachineId, isFull: false)}: {aside.Key}{size}");
 
     private static async Task<BackupReport[]> ReadAsync(IFleetApi api, DataCopy[] copies, CancellationToken cancel)

@@ -246,9 +246,9 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         string name = unit.Name;
         bool isStrict = XFleetRequirements.Read(name, unit.File).IsStrict;
         var notices = isStrict ? await _turns.RunAsync(() => api.Data.ListDataNoticesAsync(cancel)) : [];
-        if (Array.Find(notices, notice => notice.Unit == name && notice.IsWaiting) is { } wait)
+        if (notices.Any(notice => notice.Unit == name && notice.IsWaiting))
         {
-            throw new UnitWaitException($"{name} {wait.Text}");
+            throw new UnitWaitException($"{name} lacks its data: see 'fleetctl why {name}'");
         }
     }
 

@@ -107,7 +107,7 @@ public sealed class DataWork(string directory, TimeProvider time)
             }
 
             var restoring = new Restoring(order, _restic, files) { Care = _care };
-            return await (task.Action == DataAction.Verify ? VerifyAsync(restoring, _restic) : restoring.RunAsync());
+            return await (task.Action == DataAction.Verify ? VerifyAsync(task, restoring, _restic) : restoring.RunAsync());
         }
         finally
         {
@@ -117,16 +117,18 @@ public sealed class DataWork(string directory, TimeProvider time)
     }
 
     /// <summary>The snapshot decides the result. The check of the repository names the damaged file, or shows that it is mended.</summary>
-    private static async Task<DataResult> VerifyAsync(Restoring restoring, Restic restic)
+    private static async Task<DataResult> VerifyAsync(DataTask task, Restoring restoring, Restic restic)
     {
         try
         {
             var result = await restoring.RunAsync();
             return await restoring.Care.ProveAsync() is { } error ? result with { Warnings = [.. result.Warnings, error] } : result;
         }
-        catch (IOException failure) when (restoring.Care.Result is { IsDamaged: true } || restic.DamagedSnapshot is not null)
+        catch (IOException failure) when (restoring.Care.Result is { IsDamaged: true } || IsListDamaged())
         {
             throw new IOException(await restoring.Care.ProveAsync() ?? failure.Message, failure);
         }
+
+        bool IsListDamaged() => restic.DamagedSnapshot is not null || (restic.Snapshots is [] && task.LastSnapshot is not null);
     }
 }

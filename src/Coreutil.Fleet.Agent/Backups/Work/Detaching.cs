@@ -13,7 +13,9 @@ namespace Coreutil.Fleet.Backups.Work;
 internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileTools files)
 {
     private const int MostWarnings = 20;
-    private static readonly string[] _settingsTypes = ["cfg", "cnf", "conf", "env", "ini", "isl", "properties", "toml", "yaml", "yml"];
+
+    /// <summary>These files only report on an earlier run. Any other text may be a file of settings.</summary>
+    private static readonly string[] _reports = ["log", "*.log", "*.log.*", "*.err", "*.pid", "postmaster.opts", ".*_history"];
 
     private readonly (string Old, string New)[] _places =
     [
@@ -34,15 +36,16 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
         if (order.Task.Copy is { HasData: true } source)
         {
             await RemovePidFilesAsync(tree);
-            if (await FindSettingsAsync(tree) is { } file)
+            if (await FindSettingsAsync(tree) is [_, ..] found)
             {
-                string cause = $"the file {file} of {entry.Data} names a directory of {order.Task.Source}, so the copy could write there";
+                string names = string.Join(", ", found.Take(MostWarnings)) + (found.Length > MostWarnings ? " and others" : "");
+                string cause = $"a directory of {order.Task.Source} is named in {names} of {entry.Data}, so the copy could write there";
                 if (source.CopyStarts)
                 {
-                    throw new IOException($"{cause}: stop {order.Task.Unit}, restore again, and correct that file before the start");
+                    throw new IOException($"{cause}: stop {order.Task.Unit}, restore again, and correct that before the start");
                 }
 
-                warnings.Insert(0, $"{cause}: correct it before the start");
+                warnings.Insert(0, $"{cause}: correct that before the start");
             }
         }
 
@@ -94,19 +97,21 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
         }
     }
 
-    /// <summary>Returns a file of settings that names a directory of the source outside of a comment, or null.</summary>
-    private async Task<string?> FindSettingsAsync(string tree)
+    /// <summary>Returns the text files that name a directory of the source outside of a comment. JSON may escape its slashes.</summary>
+    private async Task<string[]> FindSettingsAsync(string tree)
     {
-        string roots = string.Join('|', _places.Where(place => place.Old != place.New).Select(place => Regex.Escape(place.Old)));
-        var types = _settingsTypes.Select(type => $"--include=*.{type}");
+        var left = _places.Where(place => place.Old != place.New).Select(place => Regex.Escape(place.Old));
+        string roots = string.Join('|', left).Replace("/", @"\\?/", StringComparison.Ordinal);
+        string pattern = $"^[[:space:]]*([^#;[:space:]].*)?({roots})([^[:alnum:]._-]|$)";
         try
         {
-            string[] arguments = ["-rlIE", .. types, $"^[^#;]*({roots})([^[:alnum:]._-]|$)", tree];
-            return roots.Length == 0 ? null : Path.GetRelativePath(tree, (await files.RunAsync("grep", arguments)).Split('\n')[0]);
+            string[] arguments = ["-rlIE", .. _reports.Select(name => $"--exclude={name}"), pattern, tree];
+            string[] found = roots.Length == 0 ? [] : (await files.RunAsync("grep", arguments)).Split('\n');
+            return [.. found.Select(path => path.Replace($"{tree}/", "", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
         }
         catch (ToolException nothing) when (nothing.ExitCode == 1)
         {
-            return null;
+            return [];
         }
     }
 }

@@ -23,7 +23,7 @@ internal sealed class Extracting(DataTask task, Restic restic, FileTools files)
         string side = FileTools.SideOf(destination);
         string scratch = Path.Combine(side, DataWork.Scratch);
         var reader = new SnapshotReader(choice.Restic, choice.Snapshot, scratch, files);
-        string[] candidates = ListCandidates(await reader.ReadManifestAsync());
+        string[] candidates = ListCandidates(await ReadEntriesAsync(reader, choice.Restic));
         Directory.CreateDirectory(into, Disk.Private);
         await files.CreateSideAsync(destination);
         try
@@ -43,20 +43,39 @@ internal sealed class Extracting(DataTask task, Restic restic, FileTools files)
         return new() { Snapshot = choice.Snapshot, Warnings = choice.Warnings };
     }
 
+    /// <summary>A damaged snapshot may lack just its manifest. Its files are then where a copy or the live data would have them.</summary>
+    private async Task<ManifestEntry[]> ReadEntriesAsync(SnapshotReader reader, Restic repository)
+    {
+        try
+        {
+            return (await reader.ReadManifestAsync()).Entries;
+        }
+        catch (IOException) when (repository.Errors.IsDamaged)
+        {
+            return
+            [
+                .. from key in task.Data
+                   let copied = new ManifestEntry(key, ManifestEntry.PathOfCopy(key), Files: 0, Bytes: 0)
+                   from path in copied.ListRoots().Prepend(copied.Path)
+                   select copied with { Path = path },
+            ];
+        }
+    }
+
     /// <summary>An absolute path is one of the machine or the container. A relative one may lie in each volume and directory.</summary>
-    private string[] ListCandidates(Manifest manifest)
+    private string[] ListCandidates(ManifestEntry[] entries)
     {
         bool isRelative = !task.Options.Path!.StartsWith('/');
         var mounts = (task.Bounds.Container?.Mounts ?? []).ToLookup(mount => mount.Value, mount => mount.Key);
         var candidates =
-            from entry in manifest.Entries
+            from entry in entries
             from root in isRelative ? [""] : mounts[entry.Data].Concat(entry.ListRoots())
             where FileTools.IsIn(_path, root)
             select Path.Combine("/", entry.Path) + _path[root.Length..];
-        var tops = manifest.Entries.Select(one => mounts[one.Data].FirstOrDefault() ?? DataPlace.Parse(one.Data).HostPath ?? one.Data);
+        var tops = entries.Select(one => mounts[one.Data].FirstOrDefault() ?? DataPlace.Parse(one.Data).HostPath ?? one.Data);
         return candidates.Distinct().ToArray() is [_, ..] some
             ? some
-            : throw new IOException($"the snapshot has only {string.Join(" and ", tops)}: name a path in there, or a relative one");
+            : throw new IOException($"the snapshot has only {string.Join(" and ", tops.Distinct())}: name a path in there");
     }
 
     private string ChooseFound(string[] found, DataSnapshot snapshot) => found switch

@@ -10,6 +10,9 @@ namespace Coreutil.Fleet.Backups.Work;
 /// <param name="Location">Its path on the machine, without links. Null in a snapshot of release 0.5.0.</param>
 internal sealed record ManifestEntry(string Data, string Path, long Files, long Bytes, string? Location = null)
 {
+    /// <summary>Returns the place of a volume or directory in a snapshot that was made from a copy.</summary>
+    public static string PathOfCopy(string key) => $"{key.Split(':')[0]}/{key.Split(':', 2)[1].TrimStart('/')}";
+
     /// <summary>Returns the paths by which its unit may have reached it, the real one first.</summary>
     public string[] ListRoots()
     {

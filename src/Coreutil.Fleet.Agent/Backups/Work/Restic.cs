@@ -139,6 +139,11 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         static string Escape(char letter) => letter is '*' or '?' or '[' or '\\' ? $"\\{letter}" : $"{letter}";
     }
 
+    /// <summary>Returns a text unless the repository has this snapshot or a later one. restic's own check misses no snapshot.</summary>
+    internal string? FindLoss(DataSnapshot? last) => last is null || Snapshots!.Any(snapshot => snapshot.Time >= last.Time)
+        ? null
+        : $"the repository {access.Name} has lost its newest snapshot, {last.Id}";
+
     /// <summary>Returns the driver for another repository below the same secret.</summary>
     internal Restic Beside(string name) => new(access.Beside(name), cache, time, cancel) { Program = Program, Owner = Owner };
 

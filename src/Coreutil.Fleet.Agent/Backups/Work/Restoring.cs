@@ -14,22 +14,19 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
 
     public async Task<DataResult> RunAsync()
     {
-        if (_task.Action != DataAction.Verify)
-        {
-            await RequireReplaceableAsync();
-        }
-
+        var displaced = _task.Action == DataAction.Verify ? [] : await CheckDestinationAsync();
         var choice = await SnapshotChoice.MakeAsync(_task, restic);
         var reader = new SnapshotReader(choice.Restic, choice.Snapshot, _scratch, files);
         var manifest = await Care.NotingDamageAsync(() => ReadAsync(reader, choice));
         var entries = manifest.Match(_task);
         string[] detached = _task.Action == DataAction.Download ? await StageAsync(reader, entries, choice.LastGeneration) : [];
-        string[] warnings = [.. choice.Warnings, .. FindWarnings(manifest, entries), .. detached];
+        string[] warnings = [.. choice.Warnings, .. FindWarnings(manifest, entries), .. detached, .. displaced];
         var omissions = manifest.Omissions ?? (_task.Action == DataAction.Verify ? await new Omissions(order, files).FindAsync() : []);
         return Omissions.AddTo(new() { Snapshot = choice.Snapshot, Warnings = warnings }, omissions);
     }
 
-    private async Task RequireReplaceableAsync()
+    /// <summary>Returns a warning for each directory whose files only <c>--force</c> lets the installation set aside.</summary>
+    private async Task<string[]> CheckDestinationAsync()
     {
         if (order.Paths.Select(FileTools.WhyFixed).OfType<string>().FirstOrDefault() is { } mounted)
         {
@@ -38,15 +35,19 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
 
         // The mark knows an older copy also if the registry has forgotten it.
         var known = CopyMark.Find(order)?.Identities;
+        var unknown = new List<string>();
         foreach (var (key, path) in _task.Data.Zip(order.Paths).Where(place => _task.Bounds.NewData.Contains(place.First)))
         {
             if (FileTools.HasFiles(path) && await files.IdentifyAsync(path) != known?.GetValueOrDefault(key))
             {
-                throw new IOException(
-                    $"{path} has files that fleet does not know: choose another machine, "
-                    + "or give --force to 'fleetctl data move' or 'restore', which sets them aside");
+                unknown.Add($"{path} has files that fleet does not know");
             }
         }
+
+        const string Advice = "choose another machine, or give --force to 'fleetctl data move' or 'restore', which sets them aside";
+        return _task.Bounds.IsGuarded && unknown.Count > 0
+            ? throw new IOException($"{string.Join(", and ", unknown)}: {Advice}")
+            : [.. unknown.Select(text => $"{text}: they are set aside, but are no copy of the unit's data, so do not just delete them")];
     }
 
     private async Task<Manifest> ReadAsync(SnapshotReader reader, SnapshotChoice choice)

@@ -33,7 +33,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         }
 
         _omissions = await new Omissions(order, _files).FindAsync();
-        if (_task.Bounds.MustBeComplete && Array.FindAll(_omissions, one => one.HasData) is [_, ..] lost)
+        if (_task.Bounds.IsGuarded && Array.FindAll(_omissions, one => one.HasData) is [_, ..] lost)
         {
             throw new IOException(
                 $"a move would leave behind {string.Join(", and ", lost.Select(one => one.Name))}: keep these files in a "
@@ -161,7 +161,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
     private async Task<DataSnapshot> SaveCopyAsync(DataSnapshot planned)
     {
         string scratch = Path.Combine(FileTools.SideOf(order.Paths[0]), DataWork.Scratch);
-        string[] names = Array.ConvertAll(_task.Data, key => $"{key.Split(':')[0]}/{key.Split(':', 2)[1].TrimStart('/')}");
+        string[] names = Array.ConvertAll(_task.Data, ManifestEntry.PathOfCopy);
         string[] copies = Array.ConvertAll(names, name => Path.Combine(scratch, name));
         try
         {

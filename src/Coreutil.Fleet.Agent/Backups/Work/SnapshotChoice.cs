@@ -31,6 +31,16 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
         var readable = own.Owner.SelectReadable(all);
         var chosen = Choose(task, own, all, readable);
         warnings.Add(DescribeOrigin(task, chosen));
+        if (task is { Action: not DataAction.Verify, Snapshot: null, Options.Cluster: null } && own.FindLoss(task.LastSnapshot) is { } loss)
+        {
+            if (task.Options.IsInPlace)
+            {
+                throw new IOException($"{loss}: to give up the present files for an earlier one, add --snapshot {chosen.Id}");
+            }
+
+            warnings.Add(loss);
+        }
+
         if (task is { Action: DataAction.Download, Snapshot: null, Options.Cluster: null } && own.Foreign is [_, ..])
         {
             warnings.Add($"the repository also has snapshots of other clusters, which were not considered: {ListForeign(own)}");

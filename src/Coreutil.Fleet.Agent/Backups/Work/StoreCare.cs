@@ -21,11 +21,22 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
     /// <summary>Nothing may expire then, because the oldest snapshot may be the only whole one.</summary>
     public bool IsDamaged => Result is { IsDamaged: true } || (isDamaged && Result is not { Error: null });
 
+    private DataSnapshot? LastSnapshot { get; init; }
+
     internal static StoreCare For(DataTask task, Restic restic) =>
-        new(restic, task.IsStoreDamaged, $"fleetctl data backup --repair {task.Source ?? task.Unit}");
+        new(restic, task.IsStoreDamaged, $"fleetctl data backup --repair {task.Source ?? task.Unit}") { LastSnapshot = task.LastSnapshot };
 
     /// <summary>Reads a sample of the data, or all of it after damage. Returns the error, or null.</summary>
-    public async Task<string?> ProveAsync() => (Result = await CheckAsync(IsDamaged ? AllData : Sample)).Error;
+    public async Task<string?> ProveAsync()
+    {
+        Result = await CheckAsync(IsDamaged ? AllData : Sample);
+        if (Result.Error is null && restic.FindLoss(LastSnapshot) is { } loss)
+        {
+            Result = new($"{loss}: find out what deletes files there, and run '{repair}'", IsDamaged: true);
+        }
+
+        return Result.Error;
+    }
 
     /// <summary>Returns the snapshot only if the store has all that it consists of.</summary>
     /// <param name="upload">Makes the snapshot.</param>
@@ -127,7 +138,7 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
             string advice = own.Length > 0
                 ? $"give them up with '{repair} --forget-damaged'"
                 : "they belong to another cluster, so repair them there, or use 'restic forget'";
-            Result = Result with { Error = $"{damaged.Length} of the earlier snapshots have lost files for good ({ids}): {advice}" };
+            Result = Result with { Error = $"files are lost for good in {damaged.Length} of the earlier snapshots ({ids}): {advice}" };
         }
 
         if (Result.Error is { } error)

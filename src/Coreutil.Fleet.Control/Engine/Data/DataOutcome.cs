@@ -60,7 +60,8 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
         {
             var secret = findSecret(job!.Application.Backup?.Secret ?? "");
             var identity = saved.Cluster is null ? own.Identity! with { UntaggedUntil = saved.Time } : own.Identity;
-            return mended with { LastSuccess = now, OwedSince = null, Secret = secret, Warnings = result.Warnings, Identity = identity };
+            mended = mended with { Identity = identity, LastSnapshot = saved };
+            return mended with { LastSuccess = now, OwedSince = null, Secret = secret, Warnings = result.Warnings };
         }
 
         // The repository learns of the new generation by its first backup.
@@ -80,11 +81,6 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
             result = result with { Warnings = LostJobs.OfRestore(step.Unit, _run, state) };
         }
 
-        if (FindMissed(result) is { } missed)
-        {
-            result = result with { Warnings = [.. result.Warnings, $"the later snapshot {missed.Id} is gone from the repository"] };
-        }
-
         DataStep[] steps = [.. _run.Steps];
         steps[_run.Done] = step with { Result = result with { Snapshots = null, Foreign = null } };
         var next = _run with { Steps = steps, Done = _run.Done + 1 };
@@ -95,14 +91,6 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
 
         own = own with { Run = next };
         return next.Done == steps.Length ? own.End(error: null) : own;
-    }
-
-    /// <summary>Returns the newest snapshot on record, if the step was to read that one and has not found it.</summary>
-    private DataSnapshot? FindMissed(DataResult result)
-    {
-        var known = state.Backups.GetValueOrDefault(_run.Current.Unit)?.Snapshots.FirstOrDefault();
-        bool isGone = known?.Time > result.Snapshot?.Time && result.Snapshots?.All(listed => listed.Id != known.Id) == true;
-        return isGone && _run.Request.Snapshot is null ? known : null;
     }
 
     /// <summary>The copies of other services under the same name, such as those of sibling instances, stay as they are.</summary>

@@ -27,7 +27,8 @@ internal sealed class DataRules(ClusterState state)
             {
                 string units = string.Join(' ', group.Select(one => one.Name));
                 string otherwise = request.Kind == DataRunKind.Restore ? $"; if it is lost, first run 'fleetctl unload {units}'" : "";
-                return $"{subject} has no Backup=, so its data cannot move: add that line to [X-Fleet], and deploy it{otherwise}";
+                var (lack, advice) = DescribeLack(job);
+                return $"{subject} {lack}, so its data cannot move: {advice}{otherwise}";
             }
 
             if (request.Kind == DataRunKind.Move && job is { RunsOnce: true, Application.IsJob: false })
@@ -59,7 +60,8 @@ internal sealed class DataRules(ClusterState state)
         string? secret = request.Kind == DataRunKind.Backup ? job.Application.Backup?.Secret : SecretOf(job, request.Source);
         if (request.Kind != DataRunKind.Move && secret is null)
         {
-            return $"{request.Source ?? job.Name} has no Backup=: add that line to [X-Fleet], and deploy it";
+            var (lack, advice) = DescribeLack(state.Jobs.GetValueOrDefault(request.Source ?? job.Name));
+            return $"{request.Source ?? job.Name} {lack}: {advice}";
         }
 
         if (job.IsGlobal || job.IsExtra || !job.Requirements.IsSticky || PlacesOf(job) is [])
@@ -165,6 +167,10 @@ internal sealed class DataRules(ClusterState state)
 
         return Array.Find(PlacesOf(source), place => PlacesOf(state.Jobs[request.Unit]).Any(place.Overlaps));
     }
+
+    private static (string Lack, string Advice) DescribeLack(Job? job) => job is { Application.DeclinesBackup: true }
+        ? ("has Backup=none", "name a secret there, and deploy it")
+        : ("has no Backup=", "add that line to [X-Fleet], and deploy it");
 
     private static bool HasOtherOwner(DataView view, string machineId) => view.Foreign.Contains(machineId)
         || view.Uses.Any(use => use.Machine == machineId && use is { Role: DataRole.Owner, Standing: DataStanding.Current });

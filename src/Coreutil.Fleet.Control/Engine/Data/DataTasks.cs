@@ -81,14 +81,14 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
 
     private DataBounds BoundsOf(Job job, DataRun run)
     {
-        bool isGuarded = run is { StopsUnits: true, Request.IsForced: false, From: not null } && run.From != run.To;
+        bool changesMachine = run is { StopsUnits: true, From: not null } && run.From != run.To;
         var others = run.Steps.Where(step => step.Unit != job.Name).SelectMany(step => step.Data).Distinct();
         return new()
         {
             WritablePaths = NamedData.ReadWritablePaths(job.Name, new(UnitText.Read(job.Unit.Text))),
             MovedPaths = [.. others.Select(key => DataPlace.Parse(key).HostPath).OfType<string>()],
-            NewData = isGuarded ? [.. DataRules.PlacesOf(job).Where(place => !HasCopy(place)).Select(place => place.Key)] : [],
-            MustBeComplete = isGuarded,
+            NewData = changesMachine ? [.. DataRules.PlacesOf(job).Where(place => !HasCopy(place)).Select(place => place.Key)] : [],
+            IsGuarded = changesMachine && !run.Request.IsForced,
             Container = ContainerOf(job),
         };
 
@@ -131,6 +131,7 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         {
             Secret = new DataRules(state).SecretOf(job, request?.Source),
             Snapshot = made?.Result!.Snapshot!.Id ?? request?.Snapshot ?? newest,
+            LastSnapshot = record?.LastSnapshot,
         };
         if (request?.Source is not { } source)
         {

@@ -12,8 +12,8 @@ public sealed record DataBounds
     /// <summary>The keys of the places where the receiving machine has no copy on record. Files there are somebody else's.</summary>
     public string[] NewData { get => field ?? []; init; }
 
-    /// <summary>The backup is that of a move without <c>--force</c>.</summary>
-    public bool MustBeComplete { get; init; }
+    /// <summary>The data changes its machine without <c>--force</c>, so no file may be left behind or displaced.</summary>
+    public bool IsGuarded { get; init; }
 
     /// <summary>Null unless the unit comes from a <c>.container</c> file.</summary>
     public ContainerBounds? Container { get; init; }

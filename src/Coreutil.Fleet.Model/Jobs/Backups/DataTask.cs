@@ -90,6 +90,9 @@ public sealed record DataTask(string Id, DataAction Action, string Unit, string[
     /// <summary>The earlier names of the unit. Their repositories and marks continue in its own.</summary>
     public string[] FormerUnits { get => field ?? []; init; }
 
+    /// <summary>The repository must have this snapshot, or a later one.</summary>
+    public DataSnapshot? LastSnapshot { get; init; }
+
     /// <inheritdoc cref="StoreProof.IsDamaged"/>
     public bool IsStoreDamaged { get; init; }
 

@@ -29,6 +29,9 @@ public sealed record BackupRecord(string Unit, int Revision = 0)
 
     public DateTimeOffset? LastSuccess { get; init; }
 
+    /// <summary>The snapshot of that backup. It stays when the repository has lost it.</summary>
+    public DataSnapshot? LastSnapshot { get; init; }
+
     /// <summary>The end of the last run of any kind.</summary>
     public DateTimeOffset? LastRun { get; init; }
 

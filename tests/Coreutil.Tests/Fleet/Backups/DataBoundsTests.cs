@@ -8,7 +8,7 @@ public sealed class DataBoundsTests : IDisposable
 {
     private static readonly DataTask _move = new("1", DataAction.Backup, "db.service", ["state:db"])
     {
-        Bounds = new() { MustBeComplete = true },
+        Bounds = new() { IsGuarded = true },
     };
 
     private static readonly ManifestEntry[] _shop = [new("state:shop-db", "db", 1, 1), new("state:shop-wal", "wal", 1, 1)];
@@ -58,7 +58,7 @@ public sealed class DataBoundsTests : IDisposable
     [Fact]
     public async Task Files_on_the_target_hinder_a_move_unless_they_are_an_older_copy()
     {
-        var check = _store.OrderOf(_move with { Action = DataAction.Check, Bounds = new() { NewData = ["state:db"] } });
+        var check = _store.OrderOf(_move with { Action = DataAction.Check, Bounds = _move.Bounds with { NewData = ["state:db"] } });
         Assert.Matches("files that fleet does not know", (await _store.WorkAsync(check)).Error);
 
         await _store.WorkAsync(_store.OrderOf(_move));
@@ -107,13 +107,15 @@ public sealed class DataBoundsTests : IDisposable
     {
         File.WriteAllText($"{_store.Data}/server.pid", $"{Environment.ProcessId}\n");
         File.WriteAllText($"{_store.Data}/app.ini", "# log = /var/lib/shop-wal\nother = /var/lib/shop-wall\n");
+        File.WriteAllText($"{_store.Data}/server.log", "opened /var/lib/shop-wal\n");
         Assert.Empty(await DetachAsync(starts: true));
         Assert.False(File.Exists($"{_store.Data}/server.pid"));
 
         File.AppendAllText($"{_store.Data}/app.ini", "log = /var/lib/shop-wal\n");
+        File.WriteAllText($"{_store.Data}/config", """{"color":"#fff","dir":"\/var\/lib\/shop-db"}""");
 
-        await ScriptedRestic.FailsAsync(DetachAsync(starts: true), "app.ini .* could write there: stop");
-        Assert.Matches("correct it before the start", Assert.Single(await DetachAsync(starts: false)));
+        await ScriptedRestic.FailsAsync(DetachAsync(starts: true), "in app.ini, config of .* could write there: stop");
+        Assert.Matches("correct that before the start", Assert.Single(await DetachAsync(starts: false)));
     }
 
     private Task<string[]> DetachAsync(bool starts)
@@ -130,7 +132,7 @@ public sealed class DataBoundsTests : IDisposable
             return result.Notes.Any(note => note.Contains(name, StringComparison.Ordinal)) ? "named" : "covered";
         }
 
-        var backup = move.Task with { Bounds = move.Task.Bounds with { MustBeComplete = false } };
+        var backup = move.Task with { Bounds = move.Task.Bounds with { IsGuarded = false } };
         Assert.Matches($"would leave behind .*{name}.* --force", result.Error);
         Assert.Matches($"leaves out .*{name}", (await _store.WorkAsync(move with { Task = backup })).Warnings[^1]);
         return "refused";

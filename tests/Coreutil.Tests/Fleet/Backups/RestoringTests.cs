@@ -143,6 +143,36 @@ public sealed class RestoringTests : IDisposable
     }
 
     [Fact]
+    public async Task A_lost_newest_snapshot_fails_the_proof_and_lets_no_restore_delete_files()
+    {
+        var task = _download with { LastSnapshot = Snapshot(3) };
+        var verify = _store.OrderOf(task with { Action = DataAction.Verify });
+        const string Loss = "has lost its newest snapshot, 00000003";
+
+        await FailsAsync(ReadAsync(task with { Action = DataAction.Check, Options = new() { IsInPlace = true } }), Loss);
+        Assert.Matches(Loss, Assert.Single((await ReadAsync(task)).Warnings));
+        Assert.Matches(Loss, (await _store.WorkAsync(verify)).Check!.Error);
+        _store.Lists();
+        Assert.Matches(Loss, (await _store.WorkAsync(verify)).Check!.Error);
+    }
+
+    [Fact]
+    public async Task Unknown_files_that_are_displaced_by_force_get_a_warning() =>
+        Assert.Matches("does not know", (await ReadAsync(_check with { Bounds = new() { NewData = ["state:db"] } })).Warnings[0]);
+
+    [Fact]
+    public async Task A_file_can_be_fetched_from_a_snapshot_that_has_lost_its_manifest()
+    {
+        _store.On("dump", "echo 'Fatal: cannot dump file: id 539c88cf not found in repository' >&2; exit 1");
+        _store.On("restore", "mkdir -p ${6#*=}/state/db; printf saved >${6#*=}/state/db/file");
+        var options = new DataOptions { Path = "file", Into = $"{_store.Root}/out" };
+
+        Assert.Null((await _store.WorkAsync(_store.OrderOf(_check with { Action = DataAction.Verify, Options = options }))).Error);
+
+        Assert.Equal("saved", File.ReadAllText($"{options.Into}/file"));
+    }
+
+    [Fact]
     public async Task A_discarded_download_leaves_nothing()
     {
         await ReadAsync(_download);

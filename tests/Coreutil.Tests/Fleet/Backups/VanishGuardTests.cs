@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
-using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Tests.Shared.Fleet;
 
 namespace Coreutil.Tests.Fleet.Backups;

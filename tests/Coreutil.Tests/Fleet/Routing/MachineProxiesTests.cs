@@ -29,7 +29,9 @@ public sealed class MachineProxiesTests : IAsyncDisposable
     {
         var proxies = ProxiesOf(new() { IsEnabled = true, AcmeUrl = hasAcme ? new("https://ca.invalid") : null });
 
-        Assert.Equal(new(80, 443, hasAcme, IngressState.Starting) { Report = IngressReport.Empty }, proxies.IngressState);
+        string options = hasAcme ? "--ingress --acme-url https://ca.invalid" : "--ingress";
+        var expected = new IngressState(80, 443, hasAcme, IngressState.Starting) { Report = IngressReport.Empty, Options = options };
+        Assert.Equal(expected, proxies.IngressState);
     }
 
     [Fact]

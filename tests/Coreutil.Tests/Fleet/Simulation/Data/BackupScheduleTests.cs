@@ -201,7 +201,7 @@ public sealed class BackupScheduleTests
         fleet.Until(() => fleet.Registry.Backups.IsEmpty);
     }
 
-    private static string[] AlertsOf(ScriptedFleet fleet, double laterHours = 0)
+    internal static string[] AlertsOf(ScriptedFleet fleet, double laterHours = 0)
     {
         var facts = new AlertFacts(fleet.Registry, new ClusterOverview([], [], []), fleet.Now.AddHours(laterHours), new(), Known: []);
         var own = AlertRules.Find(facts).Where(fault => fault.Alert.Subject == "db.service");

@@ -26,7 +26,7 @@ public sealed class LostUnitsTests : IDisposable
     {
         _fleet.LoseSecond();
 
-        Says("cache.service has no Backup=", _fleet.Type(before, $"data restore --lost{options}"));
+        Says("cache.service has no backups", _fleet.Type(before, $"data restore --lost{options}"));
         _fleet.Type($"data restore --lost{options}", "data use --empty cache");
 
         Assert.Equal(["db.service", "album.service"], Installed);
@@ -48,6 +48,18 @@ public sealed class LostUnitsTests : IDisposable
         _fleet.Fails("data restore --lost m2", "has no fence");
 
         Assert.Empty(Installed);
+    }
+
+    [Fact]
+    public void The_advice_for_tied_units_without_backups_works_in_its_order()
+    {
+        _fleet.Type($"start {_fleet.Write("box.service", Service("Backup=none\nMachineOf=cache.service", "box"))}");
+        _fleet.LoseSecond();
+
+        string[] lines = _fleet.Type("data restore --lost --force m2").Split('\n');
+        _fleet.Type([.. lines.SelectMany(line => line.Split("its data: fleetctl ").Skip(1))]);
+
+        _fleet.Until(() => _fleet.Runs.Count(run => run.Machine != "m2") == 4);
     }
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class ProtectionTests
 
         Assert.DoesNotMatch("backed up|secret", fleet.Why("db"));
         Assert.True(fleet.Registry.Jobs["db.service"].Requirements.IsStrict);
-        fleet.Fails("data backup db", "has no Backup=");
+        fleet.Fails("data backup db", "has Backup=none");
         Says("Restored db.service", fleet.Type("data restore db"));
     }
 
@@ -59,8 +59,11 @@ public sealed class ProtectionTests
         Says("its last check has failed: a pack is lost", fleet.Type("data backup db", "data list"));
         Says("has failed the check of its backups", fleet.Why("db"));
         Assert.True(fleet.Vault.Tasks[^1].IsStoreDamaged);
+        Assert.Equal(["FleetBackupCheckFailed"], BackupScheduleTests.AlertsOf(fleet));
 
         Assert.Matches("last backup .*, last proof [^\n]*\n$", fleet.Type("data verify db", "data list"));
+        Assert.Empty(BackupScheduleTests.AlertsOf(fleet));
+        Assert.Equal(fleet.Vault.Saved[^1].Snapshot, fleet.Vault.Tasks[^1].LastSnapshot);
         Assert.Equal(fleet.Record().Proof.Passed!.Value.AddDays(7), BackupTimes.FindNextProof(fleet.Record()));
     }
 
@@ -102,7 +105,7 @@ public sealed class ProtectionTests
         fleet.Type($"data move db m3{option}");
 
         var bounds = fleet.Vault.Tasks.FindLast(task => task.Action == DataAction.Backup)!.Bounds;
-        Assert.Equal((isGuarded, isGuarded), (bounds.MustBeComplete, bounds.NewData.Length == 1));
+        Assert.Equal((isGuarded, true), (bounds.IsGuarded, bounds.NewData.Length == 1));
         Assert.Equal(["/srv/db", "/a b"], bounds.WritablePaths);
     }
 

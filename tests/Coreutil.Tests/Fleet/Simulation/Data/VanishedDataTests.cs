@@ -26,6 +26,23 @@ public sealed class VanishedDataTests
         Assert.Equal("state:db/m2/current", fleet.Copies());
     }
 
+    [Fact]
+    public void No_dependent_pulls_the_unit_up_without_its_files()
+    {
+        using var fleet = BackupFleet.Start();
+        string web = fleet.Write("web.service", $"[Unit]\nRequires=db.service\n{ScriptedFleet.Text("web", "MachineOf=db.service")}");
+        fleet.Type("stop db");
+        fleet.Vault.Vanished.Add("state:db");
+
+        fleet.Type($"start --no-block {web}");
+        fleet.Pass(30);
+
+        Assert.Single(fleet.Runs);
+        Says("needs db.service, which waits for its data", fleet.Why("web"));
+        fleet.Type("data use --empty db");
+        fleet.Until(() => fleet.Runs.Count == 3);
+    }
+
     [Theory]
     [InlineData("Sticky=true", "list-units")]
     [InlineData("Sticky=strict", "data forget db")]
