@@ -8,7 +8,6 @@ using Coreutil.Etcd.Server.Startup;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Cluster.Backups;
 

@@ -1,6 +1,5 @@
 using Coreutil.CloudInit;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Data;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Cluster.Backups;

@@ -4,7 +4,6 @@ using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Repositories;
 using Coreutil.Fleet.Secrets;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Alerts;

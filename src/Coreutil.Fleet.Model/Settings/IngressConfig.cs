@@ -55,8 +55,8 @@ public sealed record IngressConfig
             Ports == new IngressConfig().Ports ? null : $"--ingress-ports {Ports.Http},{Ports.Https}",
             TrustedProxies.IsEmpty ? null : $"--ingress-trusted-proxies {string.Join(',', TrustedProxies)}",
             LogsRequests ? "--ingress-log" : null,
-            AcmeEmail is null ? null : $"--acme-email {ShellWord.Quote(AcmeEmail)}",
-            AcmeUrl is null ? null : $"--acme-url {ShellWord.Quote(AcmeUrl.OriginalString)}",
+            AcmeEmail is null ? null : $"--acme-email {ShellWord.QuoteIfNeeded(AcmeEmail)}",
+            AcmeUrl is null ? null : $"--acme-url {ShellWord.QuoteIfNeeded(AcmeUrl.OriginalString)}",
         ];
         return string.Join(' ', options.OfType<string>());
     }

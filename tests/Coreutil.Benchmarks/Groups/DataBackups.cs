@@ -68,7 +68,7 @@ internal sealed class DataBackups(Bench bench, int megabytes) : IDisposable
         Deploy(node);
         Shell($"cd lib/db; head -c {megabytes}MB /dev/urandom | {split} - settled; sync -f .; sleep 3");
         string work = $"{megabytes:N0} MB in {megabytes * 1_000_000L / FileBytes:N0} files, ten changing: the pause";
-        foreach (var program in bench.Turns([_ours, _byHand], int.MaxValue))
+        foreach (var program in bench.Turns([_ours, _byHand], 3))
         {
             Shell("rm -rf copy; sync -f .");
             bench.Record(program, work, program == _ours ? MeasureBackup().Pause : Shell("cp -a lib/db copy"), "s");

@@ -4,7 +4,6 @@ using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Data;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Backups;
 using Coreutil.Tests.Fleet.Registry;

@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 
-namespace Coreutil.Fleet.Registry.Data;
+namespace Coreutil.Fleet.Registry;
 
 /// <summary>How the uploads of the cluster's own backup stand. All members write it.</summary>
 /// <param name="Content">The <see cref="ContentOf"/> from just before the last backup that was uploaded.</param>
