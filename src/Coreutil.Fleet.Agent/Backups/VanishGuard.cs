@@ -74,7 +74,12 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
             return;
         }
 
-        if (isUp || sight.HasFiles)
+        if (isUp && sight.Identity is null)
+        {
+            // systemd makes a state directory only after it has reported the start, so the next look must try again.
+            _noted.TryRemove(copy, out _);
+        }
+        else if (isUp || sight.HasFiles)
         {
             Directory.CreateDirectory(directory);
             AtomicFile.WriteAllText(PathOf(copy.Data), $"{copy.Stamp} {sight.Identity} {(isUp ? Running : Filled)}");

@@ -61,6 +61,7 @@ public sealed partial class OverviewTests
         await browser.UntilAsync("#snapshots", "The last backup has failed: the store is away 5c0e9a41, ");
         await browser.UntilAsync("#snapshots", "9 bytes in 2 files");
         await browser.UntilAsync("#snapshots", "Last proof: none yet. The last check has failed: a pack is lost");
+        await browser.PhotographAsync("snapshots.png");
     }
 
     private async Task DeployTwoApplicationsAsync(FleetCluster cluster)

@@ -21,6 +21,7 @@ public sealed class VanishGuardTests : IDisposable
     [InlineData("mv db away, sleep 0.02, mkdir -p db/lost+found", true)]
     [InlineData("mv db away, ln -s unmounted db, down", true)]
     [InlineData("down, mv db away, cp -a away db", false)]
+    [InlineData("rm db/file, down, rmdir db, up, mkdir db, up, rmdir db", true)]
     [InlineData("rm db/file", false)]
     [InlineData("rm db/file, down, rmdir db", false)]
     [InlineData("down, up, rm db/file", false)]
