@@ -29,6 +29,9 @@ public sealed partial class SharedStoreTests(ITestOutputHelper output)
 
         // Without its units the first cluster expires nothing itself.
         Assert.Equal(0, (await first.FleetctlAsync("destroy --app shop", TimeSpan.FromMinutes(3))).Exit);
+
+        // The stories abort tasks and cut the power, which leaves locks with the process IDs of other namespaces.
+        await Published.ShellAsync($"{restic} unlock --remove-all");
         foreach (var (id, (_, time)) in before)
         {
             await Published.ShellAsync($"until {restic} tag --remove {time} --add time=2004{time[9..]} {id}; do sleep 1; done");
