@@ -18,12 +18,12 @@ public sealed partial class OverviewTests
         """;
 
     // A browser fails a request in this way when its network changes.
-    private const string LoseNextReadOfRestart =
-        """
+    private static string LoseNextRead(string resource) =>
+        $$"""
         var hasLostRead = false;
-        var realFetch = fetch;
+        var realFetch = realFetch ?? fetch;
         fetch = (url, options) => {
-          if (hasLostRead || !url.includes('x-operations/')) return realFetch(url, options);
+          if (hasLostRead || !url.includes('{{resource}}')) return realFetch(url, options);
           hasLostRead = true;
           return Promise.reject(new TypeError('Failed to fetch'));
         };
@@ -87,6 +87,7 @@ public sealed partial class OverviewTests
     /// <summary>The restart of the database would stop the last healthy instance of api.</summary>
     private static async Task SeeRefusedRestartAsync(Browser browser)
     {
+        await browser.EvaluateAsync(LoseNextRead("x-runs?unitName="));
         await browser.ClickAsync("#unit", "Restart");
         await browser.UntilAsync("#question[open] :focus", "Cancel");
         await PhotographLayoutsAsync(browser, "question");
@@ -142,7 +143,7 @@ public sealed partial class OverviewTests
         await browser.UntilAsync("#question[open]", $"exporter.service on {NameOf(cluster[0])}, {NameOf(cluster[1])}");
         await browser.ClickAsync("#question", "Restart");
         await browser.UntilAsync("#progress", $"Restart on {NameOf(cluster[1])} (2 of 2)");
-        await browser.EvaluateAsync(LoseNextReadOfRestart);
+        await browser.EvaluateAsync(LoseNextRead("x-operations/"));
         await browser.UntilAsync("#progress", "Restarted on 2 machines.");
         Assert.Equal("true", await browser.EvaluateAsync("hasLostRead"));
         var after = await cluster.MainPidsAsync("exporter.service");

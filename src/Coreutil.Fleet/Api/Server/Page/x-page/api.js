@@ -1,6 +1,8 @@
 // Requests to the fleetd that has served the page. A refusal becomes an Error with fleetd's message.
 const longestAnswer = 20_000;
 const refreshPause = 1_000;
+const readAttempts = 5;
+const repeatPause = 200;
 
 export const sleep = milliseconds => new Promise(done => setTimeout(done, milliseconds));
 
@@ -27,7 +29,17 @@ export async function send(method, resource, body) {
   }
 }
 
-export const read = resource => send('GET', resource);
+// A browser fails its open requests whenever a network comes or goes. A read changes nothing, so it is repeated.
+export async function read(resource) {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await send('GET', resource);
+    } catch (failure) {
+      if (!(failure.cause instanceof TypeError) || attempt === readAttempts) throw failure;
+      await sleep(repeatPause);
+    }
+  }
+}
 
 export async function* readText(resource, signal) {
   const reader = (await request(resource, { signal })).body.pipeThrough(new TextDecoderStream()).getReader();
