@@ -64,7 +64,7 @@ Long tests:
       run etcd clusters on simulated networks and disks, one for each seed (default: 10000 new seeds)
   simulate --target fleet [--seeds N] [--from S]
       run simulated fleets, and check that no unit runs twice or is lost, and no operation harms a service (default: 500 new seeds)
-  simulate --target user|user-nodes [--seeds N] [--from S]
+  simulate --target user|user-nodes|replay [--seeds N] [--from S]
       let a random user type every changing command, and check data, jobs, routes and exit codes: on simulated machines (default: 1000
       new seeds), or as root on real nodes (default: 20)
   simulate --target mistakes
@@ -372,20 +372,24 @@ simulate() {
     user-nodes)
       prefix=COREUTIL_USERS seeds=${seeds:-20}
       provide_restic ;;
+    replay)
+      prefix=COREUTIL_REPLAY seeds=${seeds:-20}
+      provide_release latest
+      provide_restic ;;
     mistakes)
       prefix=COREUTIL_FLEETS seeds=1 from=1
       export COREUTIL_FLEETS_RARE=1
       tests=(-method '*_detects_a_planted_mistake' -method '*_detects_a_rare_mistake' -method '*.FleetSimulationTests.A_planted_*'
         -method '*.FleetSimulationTests.A_rare_*') ;;
-    *) fail "simulate has no target '$target'; targets: raft fleet user user-nodes mistakes" ;;
+    *) fail "simulate has no target '$target'; targets: raft fleet user user-nodes replay mistakes" ;;
   esac
   [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"
   [ "$target" = mistakes ] || say "to repeat this run: ./build.sh simulate --target $target --seeds $seeds --from $from"
   export "${prefix}_SEEDS=$seeds" "${prefix}_FROM=$from" "${prefix}_CORES=$(nproc)"
-  if [ "$target" = user-nodes ]; then
-    run_long '*.RandomUserOnNodesTests'
-    return
-  fi
+  case $target in
+    user-nodes) run_long '*.RandomUserOnNodesTests'; return ;;
+    replay) run_long '*.Users.ReplayTests'; return ;;
+  esac
   need_sdk
   dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
   run_tests Coreutil.Tests "${tests[@]}" -showliveoutput

@@ -6,6 +6,14 @@ namespace Coreutil.Etcd.Api;
 /// <summary>The health of one member, as <c>/health</c> gives it.</summary>
 public sealed record HealthReport(bool IsHealthy)
 {
+    public const string DiskFull = "disk_full";
+    public const string StoreFull = "store_full";
+    public const string DataDiffers = "data_differs";
+    public const string Unreachable = "unreachable";
+
+    /// <summary>The constants above that apply, with blanks between them. Upstream etcd and releases before 0.6.0 send none.</summary>
+    public string? Codes { get; init; }
+
     /// <summary>Why the member is not healthy. Null for a healthy member, and in the answers of upstream etcd before 3.5.</summary>
     public string? Reason { get; init; }
 
@@ -15,7 +23,7 @@ public sealed record HealthReport(bool IsHealthy)
     /// <summary>Set if another member made this report and knows only that this one is connected. The text says why.</summary>
     public string? Doubt { get; init; }
 
-    public static HealthReport Unhealthy(string reason) => new(IsHealthy: false) { Reason = reason };
+    public static HealthReport Unhealthy(string reason, string? code = null) => new(IsHealthy: false) { Reason = reason, Codes = code };
 
     /// <exception cref="JsonException">The body is not JSON.</exception>
     public static HealthReport Parse(byte[] body)
@@ -32,7 +40,7 @@ public sealed record HealthReport(bool IsHealthy)
             return new(IsHealthy: false);
         }
 
-        return new(Text("health") == "true") { Reason = Text("reason"), Alarm = Text("alarm"), Doubt = Text("doubt") };
+        return new(Text("health") == "true") { Reason = Text("reason"), Alarm = Text("alarm"), Doubt = Text("doubt"), Codes = Text("codes") };
 
         string? Text(string name) => JsonFields.Member(answer, name) switch
         {
@@ -62,7 +70,7 @@ public sealed record HealthReport(bool IsHealthy)
     private IEnumerable<(string Name, string? Text)> Fields()
     {
         string health = IsHealthy ? "true" : "false";
-        (string Name, string? Text)[] all = [("health", health), ("reason", Reason), ("alarm", Alarm), ("doubt", Doubt)];
+        (string Name, string? Text)[] all = [("health", health), ("reason", Reason), ("alarm", Alarm), ("doubt", Doubt), ("codes", Codes)];
         return all.Where(pair => pair.Text is not null);
     }
 }

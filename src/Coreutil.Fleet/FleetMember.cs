@@ -336,7 +336,9 @@ internal sealed class FleetMember
             };
         }
 
-        return worker is null ? null : new(worker, new(directory), ListLoaded, _time) { Guard = new(worker, directory) };
+        return worker is null
+            ? null
+            : new(worker, new(directory), ListLoaded, _time) { Guard = new(worker, directory), Found = new(worker, directory) };
 
         IEnumerable<(string, IEnumerable<NamedData>)> ListLoaded() =>
             Units.Current.Select(unit => (unit.Key, unit.Value.Data.AsEnumerable()));

@@ -138,7 +138,7 @@ public sealed class FleetServer : IAsyncDisposable
         var parts = new FleetApiParts(
             registry,
             new(registry, config.TokenLimit),
-            new(registry, _files.Cluster, config.TokenLimit, log),
+            new(registry, config.TokenLimit, log),
             new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
             new(registry, _member.Agent.LastFailureOf, _id),
             new(registry, new(workloads, manager, _containers, time), _member.Ports, _forwarder, _id, time),

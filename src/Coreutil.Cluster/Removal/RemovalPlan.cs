@@ -3,6 +3,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client.Health;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Cluster.Removal;
 
@@ -76,13 +77,14 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
     {
         var sticky = facts.Registry.Jobs.Values
             .Where(job => job.Requirements is { IsSticky: true, IsStrict: false } && job.TargetMachine == machine.Id);
-        string units = string.Join(' ', sticky.Select(job => job.Name));
+        string[] names = [.. sticky.Select(job => job.Name)];
+        string units = string.Join(' ', names);
         if (units.Length == 0)
         {
             return [];
         }
 
-        string advice = $"'fleetctl unload {units}' and 'fleetctl start {units}' place it anew, without that data";
+        string advice = $"{Hint.Of("unload", names)} and {Hint.Of("start", names)} place it anew, without that data";
         return isForced || machine.Host is { State: not HostState.Present }
             ? [$"{units} has Sticky=true and stays down, because its data is on {machine.Label}: {advice}"]
             : throw new JoinException($"{units} has Sticky=true, and its data is on {machine.Label}: save the data, and add --force");
@@ -111,7 +113,7 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         }
 
         return loss.HasBackup
-            ? $"switch the machine off, and first get its backups with 'fleetctl data restore --lost --force {machine.Id}'"
+            ? $"switch the machine off, and first get its backups with {Hint.Of("data restore --lost --force", machine.Id)}"
             : "bring the machine back, choose another copy with 'fleetctl data use', or give the data up with --force";
     }
 }

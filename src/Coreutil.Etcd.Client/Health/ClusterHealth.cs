@@ -78,7 +78,7 @@ public sealed class ClusterHealth(EtcdHttpClient http)
 
         if (member.ClientUrls.IsEmpty)
         {
-            return (HealthReport.Unhealthy("it has never started"), false);
+            return (HealthReport.Unhealthy("it has never started", HealthReport.Unreachable), false);
         }
 
         var results = await Task.WhenAll(AddressesOf(member, members).Select(address => AskAsync(address, cancel)));
@@ -130,11 +130,11 @@ public sealed class ClusterHealth(EtcdHttpClient http)
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException)
         {
-            return (HealthReport.Unhealthy(GoNetError.Describe(failure, address)), false);
+            return (HealthReport.Unhealthy(GoNetError.Describe(failure, address), HealthReport.Unreachable), false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return (HealthReport.Unhealthy($"{shown} does not answer in time"), false);
+            return (HealthReport.Unhealthy($"{shown} does not answer in time", HealthReport.Unreachable), false);
         }
     }
 }

@@ -34,7 +34,7 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
         // This comes first, because a loop that waits for room neither follows the elections nor answers reads.
         if (member.Loop.IsDiskFull)
         {
-            return HealthReport.Unhealthy(DiskIsFull);
+            return HealthReport.Unhealthy(DiskIsFull, HealthReport.DiskFull);
         }
 
         if (member.Loop.LacksDescriptor)
@@ -52,7 +52,9 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
             return HealthReport.Unhealthy(DescribeHangingDisk() ?? DescribeLag() ?? "the leader does not answer, or has no quorum");
         }
 
-        return new(IsHealthy: true) { Alarm = Alarm };
+        string? full = member.Store.Quota.Alarm is null ? null : HealthReport.StoreFull;
+        string codes = $"{full} {(corruption.Alarm is null ? null : HealthReport.DataDiffers)}".Trim();
+        return new(IsHealthy: true) { Alarm = Alarm, Codes = codes.Length > 0 ? codes : null };
     }
 
     public async Task<HealthReport> OfAsync(ulong id, CancellationToken cancel)
@@ -62,7 +64,8 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
             return await OfSelfAsync(cancel);
         }
 
-        var silent = HealthReport.Unhealthy($"member {new NodeId(id)} does not answer member {member.Self.IdText}");
+        var silent =
+            HealthReport.Unhealthy($"member {new NodeId(id)} does not answer member {member.Self.IdText}", HealthReport.Unreachable);
         if (member.Transport.Find(new NodeId(id)) is not { ActiveSince: not null } peer)
         {
             return silent;
@@ -95,7 +98,7 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
     private async Task<HealthReport> OfEarlierReleaseAsync(CancellationToken cancel)
     {
         var own = await OfSelfAsync(cancel);
-        bool passes = own.IsHealthy || own.Reason == DiskIsFull;
+        bool passes = own.IsHealthy || own.Codes == HealthReport.DiskFull;
         return new(passes)
         {
             Reason = passes ? null : $"member {member.Self.IdText} cannot confirm a quorum",

@@ -2,6 +2,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Backups;
 
@@ -15,10 +16,10 @@ public sealed class CopyBars(string directory)
     /// <param name="hasBackup">Without <c>Backup=</c>, the record of data alone decides between whole copies.</param>
     public string? Explain(string unit, bool hasBackup)
     {
-        string advice = $"run 'fleetctl data restore {unit}', or accept the files there with 'fleetctl data backup --force {unit}'";
+        string advice = $"run {Hint.Of("data restore", unit)}, or accept the files there with {Hint.Of("data backup --force", unit)}";
 
         // The later copy comes first, because a restore would lose its writes since the last backup.
-        string wayBack = $"choose the later copy with 'fleetctl data use {unit} MACHINE'";
+        string wayBack = $"choose the later copy with {Hint.Of("data use", unit, "MACHINE")}";
         return SmallFile.TryReadText(PathOf(unit)) switch
         {
             Incomplete => $"has a copy whose restore was interrupted: {advice}",

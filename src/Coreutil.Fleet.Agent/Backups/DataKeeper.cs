@@ -22,10 +22,12 @@ public sealed class DataKeeper(
 
     public required VanishGuard Guard { get; init; }
 
+    public required FoundFiles Found { get; init; }
+
     /// <summary>The answers by their names, and the reasons of the units that are barred.</summary>
     public Dictionary<string, SupplyNote> ListNotes()
     {
-        var notes = new Dictionary<string, SupplyNote>(_refusals, StringComparer.Ordinal);
+        var notes = new Dictionary<string, SupplyNote>(_refusals.Concat(Found.Notes), StringComparer.Ordinal);
         foreach (var (order, work) in _works)
         {
             if (work.Answer is { } answer)
@@ -77,8 +79,7 @@ public sealed class DataKeeper(
             return false;
         }
 
-        string reason = $"waits for its data {copy.Data}, which has vanished from its machine; bring the files back, "
-            + $"get a backup with 'fleetctl data restore {owner}', or start without them with 'fleetctl data use --empty {owner}'";
+        string reason = $"waits for its data {copy.Data}, which has vanished from its machine";
         string text = owner == unit.Name ? reason : $"needs {owner}, which {reason}";
         _refusals[unit.Name] = new(unit.Hash, text, IsFinal: true) { Vanished = copy };
         return true;
@@ -89,7 +90,8 @@ public sealed class DataKeeper(
     public async Task FollowAsync(Assignment assignment, Action wake, CancellationToken cancel)
     {
         _refusals.Clear();
-        Guard.Follow(assignment.Copies);
+        Guard.Follow(assignment.Copies.Where(copy => !copy.IsFirst));
+        await Found.FollowAsync(assignment.Copies.Where(copy => copy.IsFirst), data => FindWriters([data]) is not [], cancel);
         Preparation[] orders = [.. assignment.Preparations.Where(order => order.Task is not null)];
         foreach (var (order, work) in _works.Where(work => !orders.Contains(work.Key)))
         {
@@ -110,16 +112,16 @@ public sealed class DataKeeper(
 
         foreach (var order in orders.Where(order => !_works.ContainsKey(order) && !AwaitsStop(order.Task!)))
         {
-            var work = _works[order] = new(FindWriters(order.Task!), CancellationTokenSource.CreateLinkedTokenSource(cancel));
+            var work = _works[order] = new(FindWriters(order.Task!.Data), CancellationTokenSource.CreateLinkedTokenSource(cancel));
             work.Running = AnswerAsync(order, work, wake);
         }
     }
 
     private bool AwaitsStop(DataTask task) => listLoaded().Any(loaded => task.Units.Contains(loaded.Unit));
 
-    private string[] FindWriters(DataTask task)
+    private string[] FindWriters(string[] keys)
     {
-        var places = Array.ConvertAll(task.Data, DataPlace.Parse);
+        var places = Array.ConvertAll(keys, DataPlace.Parse);
         return [.. listLoaded().Where(loaded => loaded.Data.Any(Writes)).Select(loaded => loaded.Unit)];
 
         bool Writes(NamedData data) => data.IsWritable && places.Any(data.Place.Overlaps);

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Fetching;
 
@@ -12,7 +13,7 @@ public sealed class FetchException(string message, bool isFinal, Exception? inne
     public bool IsWrongLogin { get; private init; }
 
     internal static FetchException WrongLogin(FetchItem item, string cause) =>
-        new($"cannot fetch {item}: {cause}. Check the URL, and set the login with 'fleetctl secret set {item.Login}'", isFinal: true)
+        new($"cannot fetch {item}: {cause}. Check the URL, and set the login with {Hint.Of("secret set", item.Login)}", isFinal: true)
         {
             IsWrongLogin = true,
         };

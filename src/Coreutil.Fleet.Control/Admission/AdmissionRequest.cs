@@ -23,20 +23,21 @@ public sealed record AdmissionRequest
 
     public string[] Remove { get => field ?? []; init; }
 
-    /// <summary>Leaves out the units without a valid name or file, because the request that creates them reports that.</summary>
-    public Verdict Judge(RegistrySnapshot snapshot)
+    public string? WhyMalformed()
     {
         if (Units.Contains(null) || Files.Contains(null) || Remove.Contains(null))
         {
-            return new("a list of the request has null in it");
+            return "a list of the request has null in it";
         }
 
+        bool isValid = DesiredState is null || TargetStateNames.Parse(DesiredState) is not null;
+        return isValid ? null : $"invalid desired state \"{DesiredState}\": expect inactive, loaded or launched";
+    }
+
+    /// <summary>Leaves out the units without a valid name or file, because the request that creates them reports that.</summary>
+    public Proposal ProposalOn(RegistrySnapshot snapshot)
+    {
         var target = TargetStateNames.Parse(DesiredState);
-        if (target is null && DesiredState is not null)
-        {
-            return new($"invalid desired state \"{DesiredState}\": expect inactive, loaded or launched");
-        }
-
         var files = Files.DistinctBy(file => file.Name).ToDictionary(file => file.Name, Read);
         var changed = new List<Job>();
         foreach (string name in Units.Distinct().Where(name => UnitName.Refusal(name) is null))
@@ -47,7 +48,7 @@ public sealed record AdmissionRequest
             }
         }
 
-        return AdmissionRules.Judge(new(snapshot, changed) { Removed = Remove });
+        return new(snapshot, changed) { Removed = Remove };
     }
 
     private static StoredUnit? Read(DeployFile file) => file.Text is { } text && UnitName.Refusal(file.Name) is null

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Admission.DataRules;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Admission.Rules;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Admission;
 
@@ -11,39 +12,40 @@ public static class AdmissionRules
     private const int MostWarningsOfRule = 10;
 
     // The first refusal is reported, so a rule that knows a cause comes before those that see its effects.
-    private static readonly IAdmissionRule[] _rules =
+    private static readonly (IAdmissionRule Rule, string Code)[] _rules =
     [
-        new OwnerRule(),
-        new RevisionRule(),
-        new HandoverRule(),
-        new SuccessorRule(),
-        new LiveDataRule(),
-        new AppDataRule(),
-        new FormerAppRule(),
-        new AdoptionRule(),
-        new ForgottenAdoptionRule(),
-        new UnadoptedVolumeRule(),
-        new TwinRule(),
-        new AddressRule(),
-        new IngressPortRule(),
-        new ContainerEngineRule(),
-        new MissingSecretRule(),
-        new LostPasswordRule(),
-        new ProtectedPrefixRule(),
-        new ConnectRule(),
-        new ContainerNameRule(),
-        new SurgeRule(),
-        new SharedDataRule(),
-        new SiblingDataRule(),
-        new ContainerTieRule(),
-        new SplitDataRule(),
-        new AbsentDataRule(),
-        new LeftDataRule(),
-        new ImageVolumeRule(),
-        new BackupRule(),
-        new LostProtectionRule(),
-        new MembersOnlyRule(),
-        new OpenPortRule(),
+        (new OwnerRule(), ErrorCode.OtherApp),
+        (new RevisionRule(), ErrorCode.TooOld),
+        (new HandoverRule(), ErrorCode.DataInUse),
+        (new SuccessorRule(), ErrorCode.DataInUse),
+        (new LiveDataRule(), ErrorCode.DataInUse),
+        (new AppDataRule(), ErrorCode.DataInUse),
+        (new FormerAppRule(), ErrorCode.OtherApp),
+        (new AdoptionRule(), ErrorCode.DataLeftBehind),
+        (new ForgottenAdoptionRule(), ErrorCode.DataLeftBehind),
+        (new UnadoptedVolumeRule(), ErrorCode.DataLeftBehind),
+        (new TwinRule(), ErrorCode.OtherApp),
+        (new AddressRule(), ErrorCode.AddressInUse),
+        (new IngressPortRule(), ErrorCode.AddressInUse),
+        (new ContainerEngineRule(), ErrorCode.NoMachine),
+        (new MissingSecretRule(), ErrorCode.SecretMissing),
+        (new LostPasswordRule(), ErrorCode.PasswordLost),
+        (new ProtectedPrefixRule(), ErrorCode.PasswordLost),
+        (new ConnectRule(), ErrorCode.ServiceMissing),
+        (new ContainerNameRule(), ErrorCode.AddressInUse),
+        (new SurgeRule(), ErrorCode.AddressInUse),
+        (new SharedDataRule(), ErrorCode.DataInUse),
+        (new SiblingDataRule(), ErrorCode.DataLeftBehind),
+        (new ContainerTieRule(), ErrorCode.Invalid),
+        (new SplitDataRule(), ErrorCode.AddressInUse),
+        (new AbsentDataRule(), ErrorCode.DataUnreachable),
+        (new PlacementRule(), ErrorCode.DataLeftBehind),
+        (new LeftDataRule(), ErrorCode.DataLeftBehind),
+        (new ImageVolumeRule(), ErrorCode.DataLeftBehind),
+        (new BackupRule(), ErrorCode.Conflict),
+        (new LostProtectionRule(), ErrorCode.Conflict),
+        (new MembersOnlyRule(), ErrorCode.NoMachine),
+        (new OpenPortRule(), ErrorCode.NoMachine),
     ];
 
     /// <summary>A violation that exists already is only a warning, so that such a cluster can still be deployed and repaired.</summary>
@@ -52,7 +54,7 @@ public static class AdmissionRules
         var after = Outcome.After(proposal);
         var before = new Lazy<Outcome>(() => Outcome.Before(proposal));
         var warnings = new List<string>();
-        foreach (var rule in _rules)
+        foreach (var (rule, code) in _rules)
         {
             var known = new Lazy<HashSet<string>>(() => [.. rule.Find(before.Value).Select(violation => violation.Key)]);
             var tolerated = new List<string>();
@@ -61,7 +63,7 @@ public static class AdmissionRules
                 bool isNew = violation.Weight == Weight.IfNew && !known.Value.Contains(violation.Key);
                 if (isNew || violation.Weight == Weight.Always)
                 {
-                    return new(violation.Text) { Unit = violation.Unit };
+                    return new(violation.Text) { Unit = violation.Unit, Code = code };
                 }
 
                 tolerated.Add(violation.Text);

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -72,7 +73,7 @@ public static class AlertRules
             yield break;
         }
 
-        string test = $"fleetctl alerts enable {setting.Secret}";
+        string test = Hint.Line("alerts enable", setting.Secret);
         if (snapshot.Alerts.DeliveryError is { } undelivered)
         {
             yield return AlertKind.NotDelivered.Of(Receiver.AlertVariable, $"messages wait, because {undelivered}", test);

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Secrets;
@@ -33,7 +34,7 @@ public sealed class AlertSetup(AlertGround ground)
         var receiver = await Receiver.ReadAsync(secret, snapshot, ground.Secrets, cancel);
         string? error = await ground.Webhook.PostAsync(receiver, AlertMessage.Test(ground.Sender), cancel)
             ?? await ground.Webhook.BeatAsync(receiver, cancel);
-        Refuse(error is null ? null : $"{error}, so nothing has changed: correct it with 'fleetctl secret set {secret} FILE'");
+        Refuse(error is null ? null : $"{error}, so nothing has changed: correct it with {Hint.Of("secret set", secret, "FILE")}");
 
         var setting = new AlertSetting(secret, ground.Time.GetUtcNow());
         string value = JsonSerializer.Serialize(setting, OperationJson.Default.AlertSetting);

@@ -43,22 +43,19 @@ internal static class MachineFaults
         {
             bool lacksInodes = disk.InodePercent > disk.Percent;
             var (use, flag) = lacksInodes ? ($"{disk.InodePercent}% of its inodes", "-i") : ($"{disk.Percent}% of its space", "-h");
-            yield return AlertKind.DiskAlmostFull.Of($"{id}:{disk.Path}", $"{disk.Path} on {name} uses {use}", On(id, $"df {flag}"));
+            yield return AlertKind.DiskAlmostFull.Of($"{id}:{disk.Path}", $"{disk.Path} on {name} uses {use}", $"df {flag}");
         }
 
         foreach (string file in vitals.FailingFiles)
         {
-            yield return AlertKind.ConfdFails.Of(file, $"confd cannot update or reload {file} on {name}", On(id, "journalctl -u confd"));
+            yield return AlertKind.ConfdFails.Of(file, $"confd cannot update or reload {file} on {name}", "journalctl -u confd");
         }
 
         if (vitals.IsConfdDown)
         {
-            yield return AlertKind.DaemonDown.Of(id, $"confd no longer runs on {name}", On(id, "journalctl -u confd"));
+            yield return AlertKind.DaemonDown.Of(id, $"confd no longer runs on {name}", "journalctl -u confd");
         }
     }
-
-    /// <summary>A user will paste the command, so it has no text that the machine has chosen.</summary>
-    private static string On(string machineId, string command) => $"fleetctl ssh {string.Concat(machineId.Take(8))} {command}";
 
     private static IEnumerable<Fault> FindOldBackup(AlertFacts facts)
     {

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
@@ -60,7 +61,7 @@ internal static class OperationFaults
             if (code != ReasonCode.Aborted && facts.Snapshot.Jobs.Values.Any(job => job.TargetMachine == id))
             {
                 string cause = $"the drain of {facts.NameOf(id)} is halted: {reason}";
-                yield return AlertKind.OperationHalted.Of($"drain {id}", cause, $"fleetctl drain {id}");
+                yield return AlertKind.OperationHalted.Of($"drain {id}", cause, Hint.Line("drain", id));
             }
         }
     }
@@ -73,7 +74,7 @@ internal static class OperationFaults
             if (operation is { Phase: OperationPhase.Halted, Reason: { } reason } && !IsSettled(operation, reason))
             {
                 string subject = SubjectOf(operation);
-                string next = reason.Unit is { } unit ? $"fleetctl why {unit}" : "fleetctl status";
+                string next = reason.Unit is { } unit ? Hint.Line("why", unit) : "fleetctl status";
                 yield return AlertKind.OperationHalted.Of(subject, $"'{subject}' is halted: {reason.Text}", next);
             }
         }

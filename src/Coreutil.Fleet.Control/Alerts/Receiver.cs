@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Secrets;
 
@@ -17,30 +18,12 @@ public sealed class Receiver(Uri alerts, Uri? heartbeat)
     public static async Task<Receiver> ReadAsync(string secret, RegistrySnapshot snapshot, ISecretSource secrets, CancellationToken cancel)
     {
         var version = snapshot.CurrentSecret(secret)
-            ?? throw new InvalidDataException($"the secret {secret} is not set: run 'fleetctl secret set {secret} FILE'");
+            ?? throw new InvalidDataException($"the secret {secret} is not set: run {Hint.Of("secret set", secret, "FILE")}");
         return Parse(secret, await secrets.ReadAsync(version, cancel));
     }
 
-    /// <summary>Returns why a new value would silence the alerts, or null.</summary>
-    public static string? WhyUnusable(string secret, byte[] value, RegistrySnapshot snapshot)
-    {
-        if (snapshot.AlertSetting?.Secret != secret)
-        {
-            return null;
-        }
-
-        try
-        {
-            Parse(secret, value);
-            return null;
-        }
-        catch (InvalidDataException unusable)
-        {
-            return $"the alerts could not use this value: {unusable.Message}";
-        }
-    }
-
-    private static Receiver Parse(string secret, byte[] value)
+    /// <exception cref="InvalidDataException">The value is unusable.</exception>
+    public static Receiver Parse(string secret, byte[] value)
     {
         var variables = SecretEnvironment.ReadFile(secret, value).ToLookup(line => line.Key, line => line.Value);
         return new(Find(AlertVariable) ?? throw Needs(AlertVariable), Find(HeartbeatVariable));

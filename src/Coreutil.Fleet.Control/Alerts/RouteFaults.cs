@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Alerts;
@@ -22,7 +23,7 @@ internal static class RouteFaults
     private static IEnumerable<Fault> FindOutages(RoutingTable table, AlertFacts facts)
     {
         var snapshot = facts.Snapshot;
-        var steps = snapshot.Deployments.Values.LastOrDefault() is { Progress.IsOver: false } open ? open.Plan.Steps : [];
+        var steps = snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps);
         var created = steps.Where(step => step is { From: null, Renames: null }).Select(step => step.Unit).ToHashSet();
         var restarting = snapshot.Restarts.Values.Where(restart => restart.IsUnderWay).SelectMany(one => one.Units.Add(one.Unit));
         HashSet<string> changing = [.. steps.Select(step => step.Unit), .. restarting, .. snapshot.Move?.Units ?? []];
@@ -48,7 +49,9 @@ internal static class RouteFaults
     private static TimeSpan FindPlannedGap(RoutedService routed, RegistrySnapshot snapshot)
     {
         var declared = routed.Units.Max(job => job.Requirements.DeployTimeout) ?? TimeSpan.Zero;
-        bool hasFailed = snapshot.Deployments.Values.LastOrDefault() is { IsRestoring: true } || snapshot.Move?.Failure is not null;
+        var concerned = routed.Units.SelectMany(job => job.Requirements.Needs.Add(job.Name)).ToHashSet();
+        bool isRestored = snapshot.OpenDeployments.Any(one => one.IsRestoring && one.Plan.Steps.Any(step => concerned.Contains(step.Unit)));
+        bool hasFailed = isRestored || snapshot.Move?.Failure is not null;
         return declared > _plannedGap && !hasFailed ? declared : _plannedGap;
     }
 
@@ -61,7 +64,7 @@ internal static class RouteFaults
             bool isPlaced = unit.IsGlobal || facts.Snapshot.Machines.ContainsKey(unit.TargetMachine ?? "");
             var (reason, verb) = isPlaced ? (trouble ?? "does not run", "logs") : ("is not on a reachable machine", "why");
             string cause = $"{route} has no healthy instance: {unit.Name} {reason}";
-            return AlertKind.RouteDown.Of(route.Address, cause, $"fleetctl {verb} {unit.Name}");
+            return AlertKind.RouteDown.Of(route.Address, cause, Hint.Line(verb, unit.Name));
         }
 
         if (!ingresses.Any(Reaches))
@@ -81,7 +84,7 @@ internal static class RouteFaults
         if (Array.Find(ingresses, machine => machine.Vitals.FailingRoutes.Contains(route.Address)) is { } witness)
         {
             string cause = $"{route} returns mostly 5xx at the ingress on {facts.NameOf(witness.Id)}";
-            return AlertKind.RouteFails.Of(route.Address, cause, $"fleetctl logs {healthy[0].UnitName}");
+            return AlertKind.RouteFails.Of(route.Address, cause, Hint.Line("logs", healthy[0].UnitName));
         }
 
         return null;

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Scheduling;
 
@@ -51,7 +52,7 @@ internal static class UnitFaults
             where row.Restarts > 0 && row.State is not (UnitRow.Stopped or UnitRow.Stopping)
             where facts.Restarts.CountRecent(row) > MostRestarts || inheritedUnits.Contains(row.Name)
             let cause = $"{row.Name} keeps restarting on {facts.NameOf(row.Machine)}"
-            select AlertKind.UnitRestartsOften.Of(row.Name, cause, $"fleetctl logs {row.Name}");
+            select AlertKind.UnitRestartsOften.Of(row.Name, cause, Hint.Line("logs", row.Name));
     }
 
     private static IEnumerable<Fault> FindOfData(AlertFacts facts)
@@ -66,11 +67,11 @@ internal static class UnitFaults
 
             if (isWaiting)
             {
-                yield return AlertKind.UnitWaitsForData.Of(unit, $"{unit} {text.Split("; ")[0]}", $"fleetctl why {unit}");
+                yield return AlertKind.UnitWaitsForData.Of(unit, $"{unit} {text}", Hint.Line("why", unit));
             }
             else if (UnitWarnings.FindLackOfData(job, facts.Snapshot) is { } lack)
             {
-                yield return AlertKind.UnitAwayFromData.Of(unit, $"{unit} {lack}", $"fleetctl why {unit}");
+                yield return AlertKind.UnitAwayFromData.Of(unit, $"{unit} {lack}", Hint.Line("why", unit));
             }
         }
     }
@@ -79,13 +80,12 @@ internal static class UnitFaults
     {
         string place = row.Machine.Length > 0 ? $" on {facts.NameOf(row.Machine)}" : "";
         string detail = row.Detail is "" or "failed (failed)" ? "" : $": {row.Detail}";
-        if (row.Detail.StartsWith($"{what} ", StringComparison.Ordinal))
+        if (kind == AlertKind.UnitFailed && facts.Snapshot.Jobs.GetValueOrDefault(row.Name)?.OnlyRun is { Result: RunResult.Failed } run)
         {
-            // The detail of a job is "has failed with exit code 1".
-            detail = row.Detail[what.Length..];
+            detail = run.Note is null ? $" with exit code {run.ExitCode}" : $": {run.Note}";
         }
 
         string verb = facts.Snapshot.Machines.ContainsKey(row.Machine) ? "logs" : "why";
-        return kind.Of(row.Name, $"{row.Name} {what}{place}{detail}", $"fleetctl {verb} {row.Name}");
+        return kind.Of(row.Name, $"{row.Name} {what}{place}{detail}", Hint.Line(verb, row.Name));
     }
 }

@@ -17,10 +17,11 @@ public static class Absences
             .Where(job => job.TargetMachine is not { } id || (IsGone(snapshot, id) && !job.Requirements.IsSticky)).ToArray();
         var reasons = homeless.Length == 0 ? [] : Schedule.Decide(cluster).OfType<Decision.Wait>()
             .ToDictionary(wait => wait.UnitName, wait => wait.Reason, StringComparer.Ordinal);
+        var board = new Lazy<Board>(() => new(cluster));
         var stuck = snapshot.Jobs.Values
             .Where(job => job is { Requirements.IsSticky: true, TargetMachine: { } id } && !snapshot.Machines.ContainsKey(id))
             .Where(job => snapshot.StatesOf(job.Name).All(state => IsGone(snapshot, state.MachineId)))
-            .Select(job => new WaitingUnit(job.Name, Schedule.WhyStuck(job, cluster)));
+            .Select(job => new WaitingUnit(job.Name, Schedule.WhyStuck(job, cluster, board.Value)));
         var waiting = homeless.Select(job => new WaitingUnit(job.Name, reasons.GetValueOrDefault(job.Name, Schedule.NotYet)));
         var unprepared =
             from job in snapshot.SupplyNotes.Keys.Select(snapshot.Jobs.GetValueOrDefault).OfType<Job>()

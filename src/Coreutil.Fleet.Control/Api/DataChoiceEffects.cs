@@ -1,32 +1,24 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
 
-/// <summary>What the choice of a copy means for deployments, jobs and followers.</summary>
+/// <summary>What the choice of a copy means for jobs and followers. Each method gets the cluster with the changed records.</summary>
 internal static class DataChoiceEffects
 {
-    /// <summary>The engine stops the units of a rejected copy at once. Returns the work that this would cut off, or null.</summary>
-    /// <param name="state">The cluster with the changed records.</param>
-    public static string? FindInterrupted(ClusterState state)
+    public static string? WhyRefused(ClusterState state)
+    {
+        string? busy = FindLeaving(state).Select(unit => Readiness.WhyBusy(state, new(unit))).FirstOrDefault(reason => reason is not null);
+        return busy is null ? FindLeftBehind(state) : $"{busy}: wait for it, or stop it";
+    }
+
+    /// <summary>Returns the units of a rejected copy, which the engine stops at once.</summary>
+    public static IEnumerable<string> FindLeaving(ClusterState state)
     {
         var board = new Board(state);
-        var leaving = state.Jobs.Values.Where(IsLeaving).SelectMany(job => board.GroupOf(job, job.TargetMachine!));
-        foreach (var job in leaving)
-        {
-            if (state.Deployment?.Plan.Steps.Any(step => step.Unit == job.Name) == true)
-            {
-                return OperationRules.WhyBusy(state);
-            }
-
-            if (Readiness.WhyBusy(state, new(job.Name)) is { } busy)
-            {
-                return $"{busy}: wait for it, or stop it";
-            }
-        }
-
-        return null;
+        return state.Jobs.Values.Where(IsLeaving).SelectMany(job => board.GroupOf(job, job.TargetMachine!)).Select(job => job.Name);
 
         bool IsLeaving(Job job) => job.TargetMachine is { } id && state.HasAgent(id) && DataPull.WhyLeave(job, id, state) is not null;
     }
@@ -35,8 +27,7 @@ internal static class DataChoiceEffects
     /// Names a sticky unit that would stay behind while the unit of its <c>MachineOf=</c> leaves, or returns null. The engine does not
     /// take it along, because nobody has given up its own data.
     /// </summary>
-    /// <param name="state">The cluster with the changed records.</param>
-    public static string? FindLeftBehind(ClusterState state)
+    private static string? FindLeftBehind(ClusterState state)
     {
         foreach (var job in state.Jobs.Values)
         {
@@ -52,7 +43,7 @@ internal static class DataChoiceEffects
                     ? "Afterwards choose its data with 'fleetctl data use' too, and start it again"
                     : "Afterwards start it again";
                 return $"{job.Name} follows {peer}, but {job.Requirements.StickySetting} keeps it on {DataTexts.Label(machineId, state)}: "
-                    + $"run 'fleetctl unload {job.Name}' first. {next}";
+                    + $"run {Hint.Of("unload", job.Name)} first. {next}";
             }
         }
 

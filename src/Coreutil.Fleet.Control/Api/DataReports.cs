@@ -13,7 +13,7 @@ public static class DataReports
     {
         foreach (var uses in record.Uses.GroupBy(use => use.Machine).OrderBy(copy => copy.Min(use => use.Standing)))
         {
-            var users = uses.Where(use => use.Unit.Length > 0).Select(use => new DataUser(use.Unit, use.App));
+            var users = uses.Where(use => use.Unit.Length > 0).Select(use => new DataUser(use.Unit, use.App) { KeepsName = use.KeepsName });
             string state = NameOf(uses.Min(use => use.Standing));
             yield return new(record.Place.Key, uses.Key, state, [.. users], uses.Any(use => use.IsPlaced), uses.Max(use => use.Time));
         }

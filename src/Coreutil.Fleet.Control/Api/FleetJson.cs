@@ -6,6 +6,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
@@ -16,12 +17,27 @@ public static class FleetJson
 {
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance };
 
-    public static byte[] Error(int status, string message) => Write(json =>
+    public const string CodeMember = "x-code";
+    public const string BlockerMember = "x-blocker";
+
+    /// <param name="code">Null for an error that upstream fleet has too, whose body stays exact.</param>
+    public static byte[] Error(int status, string message, string? code = null, Blocker? blocker = null) => Write(json =>
     {
         json.WriteStartObject();
         json.WriteStartObject("error");
         json.WriteNumber("code", status);
         json.WriteString("message", message);
+        if (code is not null)
+        {
+            json.WriteString(CodeMember, code);
+        }
+
+        if (blocker is not null)
+        {
+            json.WritePropertyName(BlockerMember);
+            JsonSerializer.Serialize(json, blocker, OperationsApiJson.Default.Blocker);
+        }
+
         json.WriteEndObject();
         json.WriteEndObject();
     });

@@ -38,7 +38,12 @@ public sealed record DataCopy(
     public Dictionary<string, long?>? SetAside { get; init; }
 }
 
-public sealed record DataUser(string Unit, string? App = null);
+public sealed record DataUser(string Unit, string? App = null)
+{
+    /// <inheritdoc cref="Registry.Data.DataUse.KeepsName"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool KeepsName { get; init; }
+}
 
 /// <param name="IsEmpty">The unit begins anew. Such a choice has no machine.</param>
 /// <param name="IsForced">Accepts a machine without a recorded copy, because a user has put the files there.</param>

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
@@ -93,17 +95,29 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
     /// <summary>The next step for the user, or null if the message already names it.</summary>
     public string? Advice { get; init; }
 
-    /// <summary>Nothing has begun, because another deployment is under way. The same request may succeed after it.</summary>
-    public bool IsBusy { get; init; }
+    /// <summary>An <see cref="ErrorCode"/>.</summary>
+    public string Code { get; init; } = ErrorCode.Conflict;
+
+    /// <summary>Nothing has begun, and the same request may succeed later.</summary>
+    public bool IsBusy => Code == ErrorCode.Busy;
+
+    /// <summary>What a busy request waits for. An older fleetd does not say that.</summary>
+    public Blocker? Blocker { get; init; }
 
     /// <summary>fleetd has answered, but it cannot use etcd.</summary>
     public bool IsUnavailable { get; init; }
 
-    internal static void ThrowIfRefused(string? reason)
+    internal static FleetApiException Busy(Blocker blocker) => new($"{blocker}") { Code = ErrorCode.Busy, Blocker = blocker };
+
+    internal static FleetApiException NotFound(string reason) => new(reason) { Code = ErrorCode.NotFound };
+
+    internal static FleetApiException Invalid(string reason) => new(reason) { Code = ErrorCode.Invalid };
+
+    internal static void ThrowIfRefused(string? reason, string code = ErrorCode.Conflict)
     {
         if (reason is not null)
         {
-            throw new FleetApiException(reason);
+            throw new FleetApiException(reason) { Code = code };
         }
     }
 }

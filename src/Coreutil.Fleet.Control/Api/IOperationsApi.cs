@@ -123,7 +123,11 @@ public sealed record DeployStatus(DeployProgress Progress, string? Waiting = nul
 /// <param name="Halted">Null in the answers of caacb7b, whose engine halts no drain.</param>
 public sealed record MoveReport(
     ImmutableArray<string> Drained, ImmutableArray<Move> Planned, ImmutableArray<Stay> Stays, Move? Current = null, string? Waiting = null,
-    string? Stopping = null, HaltedDrain[]? Halted = null);
+    string? Stopping = null, HaltedDrain[]? Halted = null)
+{
+    /// <summary>The sites that depend on the units that stay, or null.</summary>
+    public string[]? Warnings { get; init; }
+}
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

@@ -32,7 +32,7 @@ public sealed record SecretEntry(string Name, ImmutableArray<string> Units, stri
 }
 
 /// <param name="Values">The values by the names of their secrets.</param>
-public sealed record SecretsRequest(Dictionary<string, byte[]> Values, DeployPace Pace, bool IsSurge = false);
+public sealed record SecretsRequest(Dictionary<string, byte[]> Values, DeployPace Pace, bool IsSurge = false, bool IsDryRun = false);
 
 public sealed record SecretValue(byte[] Value);
 

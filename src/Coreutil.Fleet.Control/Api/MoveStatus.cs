@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Engine.Moves;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
@@ -53,7 +54,7 @@ public static class MoveStatus
 
     /// <summary>Returns a reason if a unit stays although its settings let it move.</summary>
     public static OperationReason? WhyNotEmpty(MoveReport report) => report.Stays.FirstOrDefault(stay => !stay.IsMeant) is { } left
-        ? new(ReasonCode.UnitsStay, $"not all units can move: see 'fleetctl why {left.Unit}'", left.Unit)
+        ? new(ReasonCode.UnitsStay, $"not all units can move: see {Hint.Of("why", left.Unit)}", left.Unit)
         : null;
 
     /// <summary>Adds the move that is under way. An operation that has failed is not over until its units are back.</summary>

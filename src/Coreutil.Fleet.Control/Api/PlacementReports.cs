@@ -3,6 +3,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -22,6 +23,8 @@ public static class PlacementReports
         [
             wait is not null && job.TargetMachine is { } machineId ? $"scheduled to Machine({machineId})" : summary,
             wait,
+            new DataAdvice(state).For(job),
+            ExplainNesting(state, job),
             job.Requirements.Resources.Reserved is > 0 and var bytes ? $"it reserves {Resources.Size(bytes)}" : null,
             state.StateOf(job, job.TargetMachine)?.Trouble is { } trouble ? $"it {trouble}" : null,
             DrainRules.FindDraining(snapshot).Contains(job.Name) ? "it may still have requests under way" : null,
@@ -29,7 +32,7 @@ public static class PlacementReports
             .. UnitWarnings.Of(job, snapshot).Select(warning => $"it {warning}"),
             ExplainRuns(state, job),
             Repairs.Explain(state, job),
-            state.Deployment is { } deployment ? new Rollout(deployment, state).Explain(job.Name) : null,
+            .. state.Deployments.Select(deployment => new Rollout(deployment, state).Explain(job.Name)),
             MoveStages.Explain(state, job),
             Drains.Explain(state, job),
         ];
@@ -75,7 +78,13 @@ public static class PlacementReports
         }
 
         string command = service.TargetState == TargetState.Inactive ? "load" : "why";
-        return $"it starts when {service.Name} is loaded there: run 'fleetctl {command} {service.Name}'";
+        return $"it starts when {service.Name} is loaded there: run {Hint.Of(command, service.Name)}";
+    }
+
+    private static string? ExplainNesting(ClusterState state, Job job)
+    {
+        var sharers = new Board(state).DataUsers.Around(job).Select(other => other.Job);
+        return Spreading.Explain(job, sharers, state.Jobs, state.Data) is { } nesting ? $"it {nesting}" : null;
     }
 
     private static string? ExplainRuns(ClusterState state, Job job) => RunReport.Of(job, state) switch

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Api;
@@ -22,11 +23,11 @@ public static class RegistryCall
         catch (EtcdUnavailableException away)
         {
             var errors = away.Errors.Select((error, number) => string.Create(CultureInfo.InvariantCulture, $"error #{number}: {error}"));
-            throw new FleetApiException($"{away.Headline}; {string.Join('\n', errors)}", away);
+            throw new FleetApiException($"{away.Headline}; {string.Join('\n', errors)}", away) { Code = ErrorCode.RegistryError };
         }
         catch (Exception refused) when (refused is EtcdException or EtcdProtocolException or RegistryConflictException)
         {
-            throw new FleetApiException(refused.Message, refused);
+            throw new FleetApiException(refused.Message, refused) { Code = ErrorCode.RegistryError };
         }
     }
 }

@@ -2,8 +2,11 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
@@ -13,7 +16,7 @@ namespace Coreutil.Fleet.Api;
 // The methods of IBackupsApi.
 public sealed partial class RegistryData
 {
-    private const int LongestId = 64;
+    private const int LongSnapshotId = 64;
     private const int ShortSnapshotId = 8;
 
     public async Task<BackupReport[]> ListBackupsAsync(string? unit, CancellationToken cancel)
@@ -25,24 +28,9 @@ public sealed partial class RegistryData
 
     public async Task<DataRun> BeginDataRunAsync(DataRequest request, CancellationToken cancel)
     {
-        ThrowIfRefused(WhyMalformed(request));
-        var snapshot = await read(cancel);
-        var record = snapshot.Backups.GetValueOrDefault(request.Unit) ?? new(request.Unit);
-        if (record.Runs.FirstOrDefault(IsSame) is { } known)
-        {
-            return known;
-        }
-
-        var run = Plan(request with { Source = request.Source == request.Unit ? null : request.Source }, snapshot);
-        var begun = record with { Run = run };
-        if (request.IsDryRun || run.IsOver || await RegistryCall.RunAsync(registry.ChangeBackupAsync(begun, cancel)) > 0)
-        {
-            return run;
-        }
-
-        throw new FleetApiException($"the backups of {request.Unit} have just changed") { IsBusy = true };
-
-        bool IsSame(DataRun other) => other.Request.Id == request.Id || (!other.IsOver && request.Continues(other.Request));
+        ThrowIfRefused(WhyMalformed(request), ErrorCode.Invalid);
+        request = request with { Source = request.Source == request.Unit ? null : request.Source };
+        return await NewGate().PassAsync(snapshot => Prepare(request, snapshot), cancel);
     }
 
     public async Task<DataRun> AbortDataRunAsync(string unit, CancellationToken cancel)
@@ -51,7 +39,7 @@ public sealed partial class RegistryData
         {
             if ((await read(cancel)).Backups.GetValueOrDefault(unit) is not { Run: { } run } record)
             {
-                throw new FleetApiException($"no backup, restore or move of {unit} is under way");
+                throw NotFound($"no backup, restore or move of {unit} is under way");
             }
 
             // Half a switch would leave the unit's directories on two machines.
@@ -87,11 +75,10 @@ public sealed partial class RegistryData
 
     private static string? WhyMalformed(DataRequest request) => request switch
     {
-        { Id: var id } when id.Length is 0 or > LongestId || !id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-') =>
-            $"an id has 1 to {LongestId} letters, digits and dashes",
+        _ when ClientId.WhyInvalid(request.Id) is { } invalid => invalid,
         _ when !Enum.IsDefined(request.Kind) => "the kind must be Backup, Verify, Restore or Move",
-        { Snapshot: { } id } when id.Length is < ShortSnapshotId or > LongestId || !id.All(char.IsAsciiHexDigitLower) =>
-            $"'{id}' is not the ID of a snapshot: see 'fleetctl data list {request.Source ?? request.Unit}'",
+        { Snapshot: { } id } when id.Length is < ShortSnapshotId or > LongSnapshotId || !id.All(char.IsAsciiHexDigitLower) =>
+            $"'{id}' is not the ID of a snapshot: see {Hint.Of("data list", request.Source ?? request.Unit)}",
         { Kind: DataRunKind.Backup or DataRunKind.Move, Snapshot: not null } => "only a restore or a verification takes a snapshot",
         { Kind: not DataRunKind.Restore, Source: not null } => "only a restore takes a source",
         { Kind: DataRunKind.Move, MachineId: null, Leave: [] } => "a move needs machineId or leave",
@@ -117,19 +104,29 @@ public sealed partial class RegistryData
         _ => null,
     };
 
-    private DataRun Plan(DataRequest request, RegistrySnapshot snapshot)
+    /// <summary>A refusal comes after the wait, because the operation under way may be its cause.</summary>
+    private Change<DataRun> Prepare(DataRequest request, RegistrySnapshot snapshot)
     {
-        ThrowIfRefused(OperationRules.WhyNotNative(snapshot));
-        int needed = request.Options == DataOptions.None ? Revisions.Release05 : Revisions.Release06;
-        ThrowIfRefused(OperationRules.HasEngine(snapshot, needed) ? null : OperationRules.TooOld);
-        var state = ClusterState.Of(snapshot);
-        var (run, refusal) = new DataPlanner(state, time.GetUtcNow()).Plan(request);
-        var rival = state.DataRuns.FirstOrDefault(other => other.Units.Intersect(run?.Units ?? [request.Unit]).Any());
-        if (rival is not null && !request.IsDryRun)
+        var record = snapshot.Backups.GetValueOrDefault(request.Unit) ?? new(request.Unit);
+        if (record.Runs.FirstOrDefault(IsSame) is { } known)
         {
-            throw new FleetApiException(OperationRules.WhyBusy(rival)) { IsBusy = true };
+            return new(new(known.Title, Reservation.None), _ => Task.FromResult(known));
         }
 
-        return run ?? throw new FleetApiException(refusal!);
+        ThrowIfRefused(OperationRules.WhyNotNative(snapshot), ErrorCode.TooOld);
+        int needed = request.Options == DataOptions.None ? Revisions.Release05 : Revisions.Release06;
+        ThrowIfRefused(OperationRules.HasEngine(snapshot, needed) ? null : OperationRules.TooOld, ErrorCode.TooOld);
+        var state = ClusterState.Of(snapshot);
+        var (run, refusal) = new DataPlanner(state, time.GetUtcNow()).Plan(request);
+        var needs = run is null ? Claims.OfDataRun(request, [request.Unit], destination: null, state) : Claims.OfDataRun(run, state);
+        return new(new(request.Title, request.IsDryRun ? Reservation.None : needs), async cancel =>
+        {
+            var begun = record with { Run = run ?? throw new FleetApiException(refusal!) };
+            bool isStored = request.IsDryRun || run.IsOver || await RegistryCall.RunAsync(registry.ChangeBackupAsync(begun, cancel)) > 0;
+            ThrowIfRefused(isStored ? null : $"the backups of {request.Unit} have just changed", ErrorCode.Busy);
+            return run;
+        });
+
+        bool IsSame(DataRun other) => other.Request.Id == request.Id || (!other.IsOver && request.Continues(other.Request));
     }
 }

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Fleet.Api.FleetApiException;
 
@@ -21,17 +22,19 @@ public sealed partial class RegistryData(
     /// <summary>Asks a machine whether it has files in a place. Null stands for no answer. Only a fleetd can ask.</summary>
     public Func<string, DataPlace, CancellationToken, Task<bool?>> HasFilesAsync { get; init; } = (_, _, _) => Task.FromResult<bool?>(null);
 
+    public Requester Requester { get; init; }
+
     public async Task<DataCopy[]> ListDataAsync(bool withSizes, CancellationToken cancel) =>
         [.. DataReports.ListCopies(await read(cancel))];
 
     public async Task<DataNotice[]> ListDataNoticesAsync(CancellationToken cancel) =>
-        DataForecast.Of(ClusterState.Of(await read(cancel)));
+        new DataAdvice(ClusterState.Of(await read(cancel))).ListNotices();
 
     public async Task<DataChoiceResult> UseDataAsync(DataChoice choice, CancellationToken cancel)
     {
         if (choice.IsEmpty != (choice.MachineId is null))
         {
-            throw new FleetApiException("give either machineId or isEmpty");
+            throw Invalid("give either machineId or isEmpty");
         }
 
         var before = ClusterState.Of(await read(cancel));
@@ -43,9 +46,7 @@ public sealed partial class RegistryData(
         return new([.. gaps, .. LostJobs.OfChoice(choice.Unit, views, orders.Chosen, before)]);
 
         string? Use(DataOrders one) =>
-            one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays, emptied)
-            ?? DataChoiceEffects.FindInterrupted(one.After)
-            ?? DataChoiceEffects.FindLeftBehind(one.After);
+            one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays, emptied) ?? DataChoiceEffects.WhyRefused(one.After);
     }
 
     public async Task<DataCopy[]> ForgetDataAsync(DataSelection selection, CancellationToken cancel)
@@ -80,13 +81,13 @@ public sealed partial class RegistryData(
     /// <summary>Returns the machine of a strict unit's data if the files have vanished there, or null.</summary>
     private async Task<string?> FindEmptiedAsync(string unit, DataView[] views, ClusterState state, CancellationToken cancel)
     {
-        if (state.Jobs.TryGetValue(unit, out var job)
-            && state.Jobs.Values.Any(waiting => state.NoteOf(waiting, job.TargetMachine)?.Vanished?.Unit == unit))
+        if (DataOrders.FindVanished(unit, state) is { } reported)
         {
-            return job.TargetMachine;
+            return reported;
         }
 
         // A unit that runs would not begin anew without a move.
+        var job = state.Jobs.GetValueOrDefault(unit);
         bool canStay = job?.TargetState != TargetState.Launched && views.Any(view => view.Uses.Any(use => use.IsStrict));
         if (!canStay || views[0].Homes is not [var home] || state.Drains.ContainsKey(home))
         {
@@ -114,10 +115,7 @@ public sealed partial class RegistryData(
     {
         for (int attempt = 0; attempt < MostAttempts; attempt++)
         {
-            var orders = new DataOrders(ClusterState.Of(await read(cancel)), time.GetUtcNow());
-            ThrowIfRefused(order(orders));
-            var writes = orders.Changes.Select(change => registry.ChangeDataAsync(change, cancel));
-            if (!(await RegistryCall.RunAsync(Task.WhenAll(writes))).Contains(0UL))
+            if (await NewGate().PassAsync(snapshot => Prepare(order, snapshot), cancel) is { } orders)
             {
                 return orders;
             }
@@ -127,4 +125,19 @@ public sealed partial class RegistryData(
 
         throw new FleetApiException("the record keeps changing: see 'fleetctl data list', and run the command again");
     }
+
+    /// <summary>The change gives null if a record is no longer as the snapshot has it.</summary>
+    private Change<DataOrders?> Prepare(Func<DataOrders, string?> order, RegistrySnapshot snapshot)
+    {
+        var orders = new DataOrders(ClusterState.Of(snapshot), time.GetUtcNow());
+        ThrowIfRefused(order(orders));
+        var needs = Claims.OfMove(DataChoiceEffects.FindLeaving(orders.After), orders.After);
+        return new(new("a choice of data", needs), async cancel =>
+        {
+            var writes = orders.Changes.Select(change => registry.ChangeDataAsync(change, cancel));
+            return (await RegistryCall.RunAsync(Task.WhenAll(writes))).Contains(0UL) ? null : orders;
+        });
+    }
+
+    private ChangeGate NewGate() => new(registry, read, time, Requester);
 }

@@ -8,14 +8,11 @@ namespace Coreutil.Fleet.Api;
 // Turns a rollback into a deployment of the old files or secrets, which is then judged like any other.
 public sealed partial class RegistryOperations
 {
-    public Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel) => RollBackAsync(request, by: null, cancel);
-
-    /// <param name="by">The caller, as fleetd has found it out.</param>
-    public async Task<Deployment> RollBackAsync(DeployRequest request, string? by, CancellationToken cancel)
+    public async Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel)
     {
         if (request is not { Undoes: { } number, Files: [], Secret: null, Remove: [], IsWhole: false })
         {
-            throw new FleetApiException("a rollback needs the number in undoes, and takes no files, secret, remove or isWhole");
+            throw Invalid("a rollback needs the number in undoes, and takes no files, secret, remove or isWhole");
         }
 
         var snapshot = await read(cancel);
@@ -24,7 +21,7 @@ public sealed partial class RegistryOperations
         var back = request with { App = undone.Plan.App, IsPruning = false };
         if (undone.Plan.Secret is { } secret)
         {
-            return await DeployAsync(back with { Secret = secret.From }, by, cancel);
+            return await DeployAsync(back with { Secret = secret.From }, cancel);
         }
 
         var plan = new RollbackPlan(undone, request.Units?.ToHashSet(), snapshot.Jobs.Keys.ToHashSet(), request.IsPruning);
@@ -33,7 +30,7 @@ public sealed partial class RegistryOperations
             throw new FleetApiException(RollbackPlan.NothingGoesBack(number, plan.Remarks));
         }
 
-        var deployment = await DeployAsync(back with { Files = [.. plan.Files], Remove = [.. plan.Remove] }, by, cancel);
+        var deployment = await DeployAsync(back with { Files = [.. plan.Files], Remove = [.. plan.Remove] }, cancel);
 
         // A job comes back after all if an old file needs it.
         var outdated = deployment.Plan.Steps.Select(step => RollbackPlan.StaysAway(step.Unit));
@@ -49,7 +46,7 @@ public sealed partial class RegistryOperations
 
         if (!undone.Progress.IsOver)
         {
-            return $"deployment {undone.Number} is under way: abort it instead";
+            return $"deployment {undone.Number} is under way: abort it instead, with {undone.AbortHint}";
         }
 
         return undone.Progress.Phase == OperationPhase.Restored ? $"deployment {undone.Number} has restored the old version itself" : null;

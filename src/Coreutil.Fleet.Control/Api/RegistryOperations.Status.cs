@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Coreutil.Fleet.Deployments;
@@ -5,10 +6,11 @@ using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
@@ -17,10 +19,12 @@ namespace Coreutil.Fleet.Api;
 // The one way to begin, read and abort operations.
 public sealed partial class RegistryOperations
 {
-    private const int LongestId = 64;
+    private const int MostStatuses = 256;
+
+    private static readonly TimeSpan _creationTimeout = TimeSpan.FromSeconds(5);
 
     // A status costs a pass of the planner, and a client asks several times a second. It changes only with the snapshot.
-    private readonly ConditionalWeakTable<RegistrySnapshot, OperationStatus> _lastStatus = [];
+    private static readonly ConditionalWeakTable<RegistrySnapshot, ConcurrentDictionary<string, OperationStatus>> _statuses = [];
 
     public async Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel) =>
         (await SubmitAsync(request, cancel)).Status;
@@ -29,15 +33,15 @@ public sealed partial class RegistryOperations
     public async Task<(OperationStatus Status, ImmutableArray<OperationStep> Planned)> SubmitAsync(
         OperationRequest request, CancellationToken cancel)
     {
-        ThrowIfRefused(WhyMalformed(request) ?? OperationRules.WhyBadLimits(request.Limits));
+        ThrowIfRefused(WhyMalformed(request) ?? OperationRules.WhyBadLimits(request.Limits), ErrorCode.Invalid);
         var snapshot = await ReadNativeAsync(cancel);
-        var state = ClusterState.Of(snapshot);
+        bool needsEngine = request.Kind != OperationKind.Drain || request.Limits.IsSurge;
+        ThrowIfRefused(needsEngine && !OperationRules.HasOperations(snapshot) ? OperationRules.TooOld : null, ErrorCode.TooOld);
         if (request.Kind == OperationKind.Drain)
         {
-            return (await BeginDrainAsync(request, snapshot, state, cancel), []);
+            return (await PassAsync(request.IsDryRun, PrepareDrain, cancel), []);
         }
 
-        ThrowIfRefused(OperationRules.HasOperations(snapshot) ? null : OperationRules.TooOld);
         string id = $"{request.Kind.ToString().ToLowerInvariant()}-{request.Id ?? Guid.NewGuid().ToString("N")}";
         if (snapshot.Operations.TryGetValue(id, out var known))
         {
@@ -45,18 +49,13 @@ public sealed partial class RegistryOperations
         }
 
         var files = await ReadFilesAsync(request.Files, cancel);
-        var planned = Foresee(request, state);
-        string[]? warnings = request.Kind == OperationKind.Scale ? AdmitScale(planned, files, snapshot) : null;
-        if (request.IsDryRun)
-        {
-            return (new(id, request.Kind, OperationPhase.Done, planned) { Warnings = warnings }, []);
-        }
-
-        ThrowIfRefused(await UploadRule.EnforceAsync(Files, files.Values, read, cancel));
+        await ReplicateAsync(request.IsDryRun ? [] : files.Values, cancel);
         var stored = request with { Files = [.. files.Select(file => new DeployFile(file.Key, Hash: file.Value.Hash))] };
         var operation = new Operation(id, stored, OperationPhase.Running, Finished: [], Pending: [], time.GetUtcNow());
-        await RegistryCall.RunAsync(() => registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
-        return (StatusOf(operation, snapshot) with { Warnings = warnings }, planned);
+        return await PassAsync(request.IsDryRun, now => PrepareSteps(operation, files, now), cancel);
+
+        Change<OperationStatus> PrepareDrain(RegistrySnapshot now) =>
+            DrainOf(request.Machines, limit => BeginDrainAsync(request, now, ClusterState.Of(now), limit));
     }
 
     public async Task<OperationStatus[]> ListAsync(CancellationToken cancel)
@@ -64,7 +63,7 @@ public sealed partial class RegistryOperations
         var snapshot = await read(cancel);
         return
         [
-            .. snapshot.Deployments.Values.TakeLast(1).Select(deployment => StatusOf(deployment, snapshot)),
+            .. snapshot.OpenDeployments.Union(snapshot.Deployments.Values.TakeLast(1)).Select(deployment => StatusOf(deployment, snapshot)),
             .. snapshot.Drained.Select(id => StatusOfDrain([id], snapshot)),
             .. snapshot.Operations.Values.OrderBy(operation => operation.Time).Select(operation => StatusOf(operation, snapshot)),
         ];
@@ -73,11 +72,8 @@ public sealed partial class RegistryOperations
     public async Task<OperationStatus> ReadAsync(string id, CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        if (!_lastStatus.TryGetValue(snapshot, out var status) || status.Id != id)
-        {
-            status = FindStatus(id, snapshot);
-            _lastStatus.AddOrUpdate(snapshot, status);
-        }
+        var known = _statuses.GetOrCreateValue(snapshot);
+        var status = known.Count < MostStatuses ? known.GetOrAdd(id, FindStatus, snapshot) : FindStatus(id, snapshot);
 
         if (status.Waiting is null || DrainRules.FindDraining(snapshot) is not [_, ..] units)
         {
@@ -93,7 +89,7 @@ public sealed partial class RegistryOperations
         {
             var snapshot = await read(cancel);
             var operation = snapshot.Operations.GetValueOrDefault(id)
-                ?? throw new FleetApiException($"the registry has no restart, scale or rebalance with the ID {id}");
+                ?? throw NotFound($"the registry has no restart, scale or rebalance with the ID {id}");
             if (!operation.IsOpen)
             {
                 return StatusOf(operation, snapshot);
@@ -114,8 +110,7 @@ public sealed partial class RegistryOperations
     private static string? WhyMalformed(OperationRequest request) => request switch
     {
         { HasNull: true } => "a list of the request has null in it",
-        { Id: { } id } when id.Length is 0 or > LongestId || !id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '-') =>
-            $"an id has 1 to {LongestId} letters, digits and dashes",
+        { Id: { } id } when ClientId.WhyInvalid(id) is { } invalid => invalid,
         { Kind: OperationKind.Restart, Units.Length: 0 or > OperationRequest.MaxUnits } =>
             $"a restart needs 1 to {OperationRequest.MaxUnits} units",
         { Kind: OperationKind.Drain, Machines: [] } => "a drain needs machines",
@@ -126,11 +121,47 @@ public sealed partial class RegistryOperations
         _ => "the kind must be Restart, Scale, Rebalance or Drain: a deployment begins at x-deployments",
     };
 
+    /// <summary>A restart claims nothing, because <see cref="StopRule"/> decides when each of its instances may stop.</summary>
+    private Change<(OperationStatus, ImmutableArray<OperationStep>)> PrepareSteps(
+        Operation operation, Dictionary<string, StoredUnit> files, RegistrySnapshot snapshot)
+    {
+        var (request, state) = (operation.Request, ClusterState.Of(snapshot));
+        var planned = Foresee(request, state);
+        var scale = request.Kind == OperationKind.Scale ? ProposeScale(planned, files, snapshot) : null;
+        var moved = planned.Where(step => step.Action == StepAction.Move).SelectMany(step => step.Units);
+        var intent = scale is null ? new("a rebalance", Claims.OfMove(moved, state)) : Intent.Of(scale);
+        return new(intent, async cancel =>
+        {
+            string[]? warnings = scale is null ? null : Enforce(await JudgeAsync(scale, cancel));
+            if (request.IsDryRun)
+            {
+                return (new(operation.Id, request.Kind, OperationPhase.Done, planned) { Warnings = warnings }, []);
+            }
+
+            await RegistryCall.RunAsync(() => registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
+            if (!intent.Needs.IsEmpty)
+            {
+                await AwaitInstancesAsync([.. planned.Where(step => step.Action == StepAction.Create).Select(step => step.Unit)], cancel);
+            }
+
+            return (StatusOf(operation, snapshot) with { Warnings = warnings }, planned);
+        });
+    }
+
+    /// <summary>The engine creates the instances of a scale. Until then only the request's ticket shows what they take.</summary>
+    private async Task AwaitInstancesAsync(string[] names, CancellationToken cancel)
+    {
+        long begun = time.GetTimestamp();
+        while (!names.All((await read(cancel)).Jobs.ContainsKey) && time.GetElapsedTime(begun) < _creationTimeout)
+        {
+            await Task.Delay(_abortPause, time, cancel);
+        }
+    }
+
     private static ImmutableArray<OperationStep> Foresee(OperationRequest request, ClusterState state)
     {
         if (request.Kind == OperationKind.Rebalance)
         {
-            ThrowIfRefused(OperationRules.WhyBusy(state));
             int most = Math.Min(request.Count ?? MaxListedMoves, MaxListedMoves);
             return [.. new Rebalancer(state, request.Limits, moved: []).Plan().Take(most).Select(move => move.AsStep())];
         }
@@ -144,9 +175,9 @@ public sealed partial class RegistryOperations
         OperationRequest request, RegistrySnapshot snapshot, ClusterState state, CancellationToken cancel)
     {
         string[] ids = [.. request.Machines.Distinct()];
-        Array.ForEach(ids, id => ThrowIfRefused(OperationRules.WhyUnknown(snapshot, id)));
-        ThrowIfRefused(request.Limits.IsSurge && !OperationRules.HasOperations(snapshot) ? OperationRules.TooOld : null);
-        var moves = PlanDrain(state with { Drains = state.Drains.RemoveRange(ids) }, ids, int.MaxValue, request.Limits).Planned;
+        Array.ForEach(ids, id => ThrowIfRefused(OperationRules.WhyUnknown(snapshot, id), ErrorCode.NotFound));
+        var plan = PlanDrain(state with { Drains = state.Drains.RemoveRange(ids) }, ids, int.MaxValue, request.Limits);
+        var moves = plan.Planned;
         var rule = new StopRule(state);
         foreach (var move in moves)
         {
@@ -165,7 +196,7 @@ public sealed partial class RegistryOperations
             await SetDrainAsync(id, new(request.Limits), cancel);
         }
 
-        return StatusOfDrain(ids, await read(cancel));
+        return StatusOfDrain(ids, await read(cancel)) with { Warnings = plan.Warnings };
     }
 
     private static OperationStatus FindStatus(string id, RegistrySnapshot snapshot)
@@ -182,7 +213,7 @@ public sealed partial class RegistryOperations
 
         return snapshot.Operations.TryGetValue(id, out var operation)
             ? StatusOf(operation, snapshot)
-            : throw new FleetApiException($"the registry has no operation {id}: it has ended long ago, or no engine has begun it");
+            : throw NotFound($"the registry has no operation {id}: it has ended long ago, or no engine has begun it");
     }
 
     private static OperationStatus StatusOfDrain(string[] ids, RegistrySnapshot snapshot)
@@ -208,10 +239,18 @@ public sealed partial class RegistryOperations
             Unhealthy = hasBegun && !deployment.IsRestoring ? reason : null,
             DownRoutes = FindDownRoutes(deployment.Plan, snapshot),
             OpenRoutes = hasFailed ? FindOpenRoutes(deployment.Plan, snapshot) : null,
+            Warnings = status.Phase == OperationPhase.Restored ? FindUntested(deployment.Plan, state) : null,
         };
 
         bool HasFinished(OperationStep step) => step.Note is null && state.Jobs.TryGetValue(step.Unit, out var ended)
             && Readiness.HasFinished(state, ended, step.Machine ?? ended.TargetMachine);
+    }
+
+    private static string[]? FindUntested(DeployPlan plan, ClusterState state)
+    {
+        var lost = (plan.Files?.Keys.AsEnumerable() ?? []).Union(plan.Steps.Select(step => step.Unit)).Where(new LostMachines(state).Have);
+        string[] warnings = [.. lost.Select(unit => $"{unit} is on a machine that does not answer: see {Hint.Of("why", unit)}")];
+        return warnings.Length == 0 ? null : warnings;
     }
 
     /// <summary>Looks at the units that the steps replace or stop. The route of a new unit has never been up.</summary>

@@ -2,10 +2,13 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Uploads;
 using static Coreutil.Fleet.Api.FleetApiException;
 
@@ -23,12 +26,19 @@ public sealed partial class RegistryOperations(
     /// <inheritdoc cref="IFleetApi.Files"/>
     public IFilesApi? Files { get; init; }
 
+    /// <summary>Null with --driver=etcd and on a worker. The values of secrets are then not checked.</summary>
+    public SecretKeys? Key { get; init; }
+
+    public Requester Requester { get; init; }
+
+    private SecretCheck SecretCheck => new(registry, Key, time);
+
     public async Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) => ClusterEvents.Changes(await read(cancel));
 
     public async Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, int maxUnavailable, CancellationToken cancel)
     {
         var limits = StopLimits.Default with { MaxUnavailable = maxUnavailable };
-        ThrowIfRefused(OperationRules.WhyBadLimits(limits));
+        ThrowIfRefused(OperationRules.WhyBadLimits(limits), ErrorCode.Invalid);
         var state = ClusterState.Of(await read(cancel));
         if (machineIds.Length == 0)
         {
@@ -41,17 +51,16 @@ public sealed partial class RegistryOperations(
 
     public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel)
     {
-        ThrowIfRefused(OperationRules.WhyBadLimits(limits));
-        return SetDrainAsync(machineId, new(limits), cancel);
+        ThrowIfRefused(OperationRules.WhyBadLimits(limits), ErrorCode.Invalid);
+        return NewGate().PassAsync(_ => DrainOf([machineId], limit => SetDrainAsync(machineId, new(limits), limit)), cancel);
     }
 
     public Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel) => SetDrainAsync(machineId, drain: null, cancel);
 
     public async Task<MoveReport> RebalanceAsync(RebalanceRequest request, CancellationToken cancel)
     {
-        ThrowIfRefused(OperationRules.WhyBadLimits(request.Limits));
+        ThrowIfRefused(OperationRules.WhyBadLimits(request.Limits), ErrorCode.Invalid);
         var state = ClusterState.Of(await ReadNativeAsync(cancel));
-        ThrowIfRefused(OperationRules.WhyBusy(state));
         if (state.Move is not null)
         {
             return Report(state);
@@ -60,6 +69,11 @@ public sealed partial class RegistryOperations(
         if (new Rebalancer(state, request.Limits, request.Moved).Plan(isNow: true).FirstOrDefault() is not { } next)
         {
             return Report(state, [.. new Rebalancer(state, request.Limits, request.Moved).Plan().Take(1)]);
+        }
+
+        if (Conflicts.FindHolder(next.Units, state) is { } holder)
+        {
+            throw Busy(holder);
         }
 
         var move = next with { IsProposed = true, Attempt = $"{time.GetUtcNow().UtcTicks}" };
@@ -73,7 +87,7 @@ public sealed partial class RegistryOperations(
 
     public async Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel)
     {
-        ThrowIfRefused(OperationRules.WhyBadLimits(request.Limits));
+        ThrowIfRefused(OperationRules.WhyBadLimits(request.Limits), ErrorCode.Invalid);
         var snapshot = await ReadNativeAsync(cancel);
         ThrowIfRefused(OperationRules.WhyNoRestart(snapshot, unit, request.Machine));
         var present = snapshot.Restarts.GetValueOrDefault(Restart.NameOf(unit, request.Machine));
@@ -99,7 +113,7 @@ public sealed partial class RegistryOperations(
 
     public async Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) =>
         (await read(cancel)).Restarts.GetValueOrDefault(Restart.NameOf(unit, machineId))
-        ?? throw new FleetApiException($"the registry has no restart of {unit} on Machine({machineId})");
+        ?? throw NotFound($"the registry has no restart of {unit} on Machine({machineId})");
 
     public async Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel)
     {
@@ -111,7 +125,7 @@ public sealed partial class RegistryOperations(
     public async Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel)
     {
         var state = ClusterState.Of(await read(cancel));
-        var job = state.Jobs.GetValueOrDefault(unit) ?? throw new FleetApiException($"{unit} does not exist");
+        var job = state.Jobs.GetValueOrDefault(unit) ?? throw NotFound($"{unit} does not exist");
         string hash = job.Application.OnceHash ?? throw new FleetApiException($"{unit} is not a job: it needs Once=true");
         var run = job.OnlyRun ?? throw new FleetApiException($"{unit} has not run with this file, so there is no run to mark");
         if (state.AsSeen(job, run)?.Result == RunResult.Running)
@@ -123,7 +137,7 @@ public sealed partial class RegistryOperations(
         var record = await RegistryCall.RunAsync(registry.ChangeRunsAsync(unit, Mark, cancel));
         if (record?.RunOf(hash)?.Result != RunResult.Succeeded)
         {
-            throw new FleetApiException($"the run of {unit} has changed meanwhile: see 'fleetctl why {unit}'");
+            throw new FleetApiException($"the run of {unit} has changed meanwhile: see {Hint.Of("why", unit)}");
         }
 
         return RunReport.Of(job with { Runs = record }, state)!;
@@ -144,14 +158,24 @@ public sealed partial class RegistryOperations(
             Planned = [.. moves.Where(move => machineIds.Contains(move.From)).Take(most)],
             Stays = [.. stays.Where(stay => machineIds.Contains(state.Jobs[stay.Unit].TargetMachine))],
             Waiting = Drains.WhyNoNextMove(drained),
+            Warnings = Drains.FindOutages(state, stays.Where(stay => machineIds.Contains(state.Jobs[stay.Unit].TargetMachine))),
             Stopping = Drains.FindStopping(state, machineIds) ?? MoveSurge.FindLeftover(state),
         };
     }
 
+    private static Change<T> DrainOf<T>(string[] machineIds, Func<CancellationToken, Task<T>> begin) =>
+        new(new("a drain", Claims.OfDrain(machineIds)), begin);
+
+    private ChangeGate NewGate() => new(registry, read, time, Requester);
+
+    /// <summary>A dry run writes nothing, so it neither waits nor reserves.</summary>
+    private async Task<T> PassAsync<T>(bool isDryRun, Func<RegistrySnapshot, Change<T>> prepare, CancellationToken cancel) =>
+        await (isDryRun ? prepare(await read(cancel)).CarryOutAsync(cancel) : NewGate().PassAsync(prepare, cancel));
+
     private async Task<MoveReport> SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel)
     {
         var snapshot = await (drain is null ? read(cancel) : ReadNativeAsync(cancel));
-        ThrowIfRefused(OperationRules.WhyUnknown(snapshot, machineId));
+        ThrowIfRefused(OperationRules.WhyUnknown(snapshot, machineId), ErrorCode.NotFound);
         drain = drain is null ? null : drain with { WasAway = !snapshot.Machines.ContainsKey(machineId) };
         await RegistryCall.RunAsync(() => registry.SetDrainAsync(machineId, drain, cancel));
         return Report(ClusterState.Of(await read(cancel)));
@@ -161,8 +185,13 @@ public sealed partial class RegistryOperations(
     private static MoveReport Report(ClusterState state, ImmutableArray<Move> planned)
     {
         var report = Report(state) with { Planned = planned };
-        bool isFree = state is { Move: null, Deployment: null };
-        return isFree && planned is [var first, ..] ? report with { Waiting = MoveStages.WhyNot(first, state, new(state)) } : report;
+        if (state.Move is not null || planned is not [var first, ..])
+        {
+            return report;
+        }
+
+        string? holder = Conflicts.FindHolder(first.Units, state)?.ToString();
+        return report with { Waiting = holder ?? MoveStages.WhyNot(first, state, new(state)) };
     }
 
     private static MoveReport Report(ClusterState state)
@@ -174,7 +203,7 @@ public sealed partial class RegistryOperations(
     private async Task<RegistrySnapshot> ReadNativeAsync(CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        ThrowIfRefused(OperationRules.WhyNotNative(snapshot));
+        ThrowIfRefused(OperationRules.WhyNotNative(snapshot), ErrorCode.TooOld);
         return snapshot;
     }
 }

@@ -1,12 +1,11 @@
 using System.Security.Cryptography;
-using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
-using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Repositories;
-using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Fleet.Api;
@@ -18,6 +17,13 @@ public sealed class RegistrySecrets(
 {
     /// <summary>A new version must last until its deployment has begun.</summary>
     private static readonly TimeSpan _shortestLife = TimeSpan.FromMinutes(10);
+
+    private readonly SecretCheck _check = new(registry, key, time);
+
+    public Requester Requester { get; init; }
+
+    private SecretKeys Sealing => key ?? throw new FleetApiException(
+        $"only a fleetd with a key can store a secret: run the command on a member if this is a worker, or else {SecretKey.Advice}");
 
     public async Task<SecretEntry[]> ListSecretsAsync(CancellationToken cancel)
     {
@@ -35,86 +41,80 @@ public sealed class RegistrySecrets(
         ];
     }
 
-    public async Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel)
+    public Task<SecretReceipt> StoreSecretAsync(string name, SecretValue value, CancellationToken cancel)
     {
-        var snapshot = await read(cancel);
-        var sealing = key ?? throw new FleetApiException(
-            $"only a fleetd with a key can store a secret: run the command on a member if this is a worker, or else {SecretKey.Advice}");
-        FleetApiException.ThrowIfRefused(WhyUnfit(name, value, snapshot) ?? WhyOtherKey(snapshot, sealing));
-        var current = snapshot.CurrentSecret(name);
-        if (current is not null && await HasValueAsync(current, sealing, value, cancel))
-        {
-            return new(current, IsFirst: false);
-        }
+        var values = new Dictionary<string, byte[]> { [name] = value.Value };
+        return NewGate().PassAsync(PrepareAsync, cancel);
 
-        var version = sealing.NewVersion(name);
-        await RegistryCall.RunAsync(async () =>
+        // A later value changes nothing until its deployment.
+        async Task<Change<SecretReceipt>> PrepareAsync(RegistrySnapshot snapshot)
         {
-            await registry.StoreSecretAsync(version, await sealing.SealAsync(version, value.Value, time.GetUtcNow(), cancel), cancel);
-            await (current is null ? BeginAsync(version, cancel) : RemoveUnusedAsync(name, snapshot, cancel));
-        });
-        return new(version, IsFirst: current is null);
+            var versions = await ChooseVersionsAsync(values, snapshot, cancel);
+            var first = FindFirst(versions, snapshot);
+            return new(IntentOf(first), async limit =>
+            {
+                RegistryOperations.Enforce(await _check.JudgeValuesAsync(values, snapshot, limit));
+                await RegistryCall.RunAsync(() => StoreAsync(versions, values, snapshot, limit));
+                await RegistryCall.RunAsync(() => BeginAsync(first, limit));
+                return new(versions[0], IsFirst: first.Length > 0);
+            });
+        }
     }
 
-    public Task<Deployment> SetSecretsAsync(SecretsRequest request, CancellationToken cancel) => SetSecretsAsync(request, by: null, cancel);
-
-    /// <param name="by">The caller, as fleetd has found it out.</param>
-    public async Task<Deployment> SetSecretsAsync(SecretsRequest request, string? by, CancellationToken cancel)
+    public async Task<Deployment> SetSecretsAsync(SecretsRequest request, CancellationToken cancel)
     {
-        // A first value takes effect at once, so all that can be checked comes before it.
-        var snapshot = await read(cancel);
-        FleetApiException.ThrowIfRefused(OperationRules.WhyBadPace(request.Pace));
-        foreach (var (name, value) in request.Values)
-        {
-            FleetApiException.ThrowIfRefused(value is null ? $"{name} has no value" : WhyUnfit(name, new(value), snapshot));
-        }
+        FleetApiException.ThrowIfRefused(OperationRules.WhyBadPace(request.Pace), ErrorCode.Invalid);
+        return await NewGate().PassAsync(PrepareAsync, cancel);
 
-        if (request.Values.Keys.Any(name => snapshot.CurrentSecret(name) is not null))
+        async Task<Change<Deployment>> PrepareAsync(RegistrySnapshot snapshot)
         {
-            FleetApiException.ThrowIfRefused(OperationRules.WhyBusy(ClusterState.Of(snapshot)));
+            var versions = await ChooseVersionsAsync(request.Values, snapshot, cancel);
+            var planner = FindFirst(versions, snapshot).Length < versions.Length ? PlannerOf(request, versions, snapshot) : null;
+            var intent = request.IsDryRun ? IntentOf([]) : planner?.Intent ?? IntentOf(versions);
+            return new(intent, limit => SetAsync(request, versions, planner, snapshot, limit));
         }
-
-        var changed = new List<SecretVersion>();
-        foreach (var (name, value) in request.Values)
-        {
-            if (await StoreSecretAsync(name, new(value), cancel) is { IsFirst: false } receipt)
-            {
-                changed.Add(receipt.Version);
-            }
-        }
-
-        if (changed.Count == 0)
-        {
-            return new(Number: 0, new(time.GetUtcNow(), request.Pace, Steps: []), DeployProgress.Start);
-        }
-
-        var deployment = new DeployRequest(Files: [], request.Pace) { IsSurge = request.IsSurge };
-        return await new RegistryOperations(registry, read, time).DeployAsync(deployment, [.. changed], by, cancel);
     }
 
     public async Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel)
     {
-        var snapshot = await read(cancel);
-        FleetApiException.ThrowIfRefused(WhyBadName(name) ?? WhyNeeded(name, snapshot));
-        var removal = CertificateRules.FindFailedHost(name, snapshot) is { } host
-            ? registry.RemoveCertificateRecordAsync(host, cancel)
-            : registry.RemoveSecretAsync(name, cancel);
-        return await RegistryCall.RunAsync(removal)
-            ? await ListSecretsAsync(cancel)
-            : throw new FleetApiException($"the secret {name} is not set: see 'fleetctl secret list'");
+        FleetApiException.ThrowIfRefused(WhyBadName(name), ErrorCode.Invalid);
+        bool wasSet = await NewGate().PassAsync(Prepare, cancel);
+        FleetApiException.ThrowIfRefused(wasSet ? null : $"the secret {name} is not set: see 'fleetctl secret list'", ErrorCode.NotFound);
+        return await ListSecretsAsync(cancel);
+
+        Change<bool> Prepare(RegistrySnapshot snapshot)
+        {
+            FleetApiException.ThrowIfRefused(WhyNeeded(name, snapshot), ErrorCode.SecretInUse);
+            var needs = snapshot.Secrets.ContainsKey(name) ? Claims.OfSecrets([name], isRemoval: true) : Reservation.None;
+            string? host = CertificateRules.FindFailedHost(name, snapshot);
+            return new(new($"the removal of the secret {name}", needs), limit => RegistryCall.RunAsync(
+                host is null ? registry.RemoveSecretAsync(name, limit) : registry.RemoveCertificateRecordAsync(host, limit)));
+        }
     }
+
+    private static SecretVersion[] FindFirst(SecretVersion[] versions, RegistrySnapshot snapshot) =>
+        Array.FindAll(versions, version => snapshot.CurrentSecret(version.Name) is null);
+
+    private static Intent IntentOf(SecretVersion[] first) =>
+        new("a new secret", Claims.OfSecrets(first.Select(version => version.Name), isRemoval: false));
+
+    private static DeploymentPlanner PlannerOf(SecretsRequest request, SecretVersion[] versions, RegistrySnapshot snapshot) =>
+        new(new(Files: [], request.Pace) { IsSurge = request.IsSurge }, given: [], versions, snapshot);
 
     private static string? WhyBadName(string name) => SecretVersion.IsName(name) ? null : $"{name} is not {SecretVersion.FormOfName}";
 
-    private static string? WhyTooLarge(SecretValue value) =>
-        value.Value.Length > SecretKey.LargestValue ? $"a secret has at most {SecretKey.LargestValue} bytes" : null;
+    private static string? WhyBadValue(string name, byte[]? value) => value switch
+    {
+        null => $"{name} has no value",
+        { Length: > SecretKey.LargestValue } => $"a secret has at most {SecretKey.LargestValue} bytes",
+        _ => null,
+    };
 
     private static string? WhyOtherKey(RegistrySnapshot snapshot, SecretKeys key) =>
         snapshot.Machines.Values.FirstOrDefault(machine => machine.SecretKeyId is { } id && id != key.Id) is { } other
             ? $"Machine({other.Id}) has another key for secrets than this one: {SecretKey.Advice}"
             : null;
 
-    /// <summary>A deployment may give a unit a file with the secret at any moment, in either direction.</summary>
     private static string? WhyNeeded(string name, RegistrySnapshot snapshot)
     {
         if (!snapshot.Secrets.ContainsKey(name))
@@ -134,33 +134,82 @@ public sealed class RegistrySecrets(
 
         return snapshot.Jobs.Values.FirstOrDefault(job => !job.IsExtra && job.Application.SecretNames.Contains(name)) is { } user
             ? $"{user.Name} uses the secret {name}: first deploy it without that, or destroy it"
-            : OperationRules.WhyBusy(ClusterState.Of(snapshot));
+            : null;
     }
 
-    private static string? WhyUnfitForBackups(string name, SecretValue value, RegistrySnapshot snapshot)
+    private ChangeGate NewGate() => new(registry, read, time, Requester);
+
+    /// <summary>Returns the current version of each secret that has its value already, and a new one of each other.</summary>
+    private async Task<SecretVersion[]> ChooseVersionsAsync(
+        Dictionary<string, byte[]> values, RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        bool isUsed = name == snapshot.ClusterBackupSecret || snapshot.Jobs.Values.Any(job => job.Application.Backup?.Secret == name);
-        return isUsed ? ResticAccess.WhyUnusable(name, value.Value) : null;
+        FleetApiException.ThrowIfRefused(WhyOtherKey(snapshot, Sealing));
+        var versions = new List<SecretVersion>();
+        foreach (var (name, value) in values)
+        {
+            FleetApiException.ThrowIfRefused(WhyBadName(name) ?? WhyBadValue(name, value), ErrorCode.Invalid);
+            var current = snapshot.CurrentSecret(name);
+            bool isSame = await _check.OpenAsync(current, cancel) is { } present && CryptographicOperations.FixedTimeEquals(present, value);
+            versions.Add(isSame ? current! : Sealing.NewVersion(name));
+        }
+
+        return [.. versions];
     }
 
-    private string? WhyUnfit(string name, SecretValue value, RegistrySnapshot snapshot) =>
-        WhyBadName(name) ?? WhyTooLarge(value) ?? CertificateRules.WhyUnusable(name, value.Value, snapshot, time.GetUtcNow())
-        ?? Receiver.WhyUnusable(name, value.Value, snapshot) ?? WhyUnfitForBackups(name, value, snapshot)
-        ?? RoutePasswords.WhyUnusable(name, value.Value, snapshot);
+    /// <summary>Everything that can refuse comes before the first write, and no value counts before all are stored.</summary>
+    /// <param name="planner">Null if each value is the first one of its secret.</param>
+    private async Task<Deployment> SetAsync(
+        SecretsRequest request, SecretVersion[] versions, DeploymentPlanner? planner, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var verdict = await _check.JudgeValuesAsync(request.Values, snapshot, cancel);
+        var deployment = planner?.Plan(verdict, time.GetUtcNow(), Requester.Name)
+            ?? new(Number: 0, new(time.GetUtcNow(), request.Pace, Steps: []), DeployProgress.Start)
+            {
+                Warnings = RegistryOperations.Enforce(verdict),
+            };
+        if (request.IsDryRun)
+        {
+            return deployment;
+        }
 
-    private async Task<bool> HasValueAsync(SecretVersion version, SecretKeys opening, SecretValue value, CancellationToken cancel) =>
-        await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is { } stored
-        && await RegistryCall.RunAsync(opening.OpenAsync(version, stored, cancel)) is { } present
-        && CryptographicOperations.FixedTimeEquals(present, value.Value);
+        await RegistryCall.RunAsync(() => StoreAsync(versions, request.Values, snapshot, cancel));
+
+        // First values share the fate of a deployment of the others, if there is one and its engine knows that.
+        var first = FindFirst(versions, snapshot);
+        SecretVersion[] later = [.. versions.Except(first)];
+        bool canFail = DeployFiles.WithSecrets(later, snapshot).Count > 0;
+        if (first.Length > 0 && !(canFail && Claims.AreKnown(snapshot)))
+        {
+            await RegistryCall.RunAsync(() => BeginAsync(first, cancel));
+            planner = later.Length == 0 ? null : PlannerOf(request, later, await read(cancel));
+            deployment = planner?.Plan(verdict, time.GetUtcNow(), Requester.Name) ?? deployment;
+        }
+
+        return planner is null ? deployment : await new RegistryOperations(registry, read, time).BeginAsync(deployment, planner, cancel);
+    }
+
+    private async Task StoreAsync(
+        SecretVersion[] versions, Dictionary<string, byte[]> values, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        foreach (var version in versions.Where(one => one != snapshot.CurrentSecret(one.Name)))
+        {
+            var value = await Sealing.SealAsync(version, values[version.Name], time.GetUtcNow(), cancel);
+            await registry.StoreSecretAsync(version, value, cancel);
+            if (snapshot.CurrentSecret(version.Name) is not null)
+            {
+                await RemoveUnusedAsync(version.Name, snapshot, cancel);
+            }
+        }
+    }
 
     /// <summary>
-    /// Gives the first value to the units that wait for it. They need no deployment, because none of them can be running.
+    /// Gives first values to the units that wait for them. They need no deployment, because none of them can be running.
     /// </summary>
-    private async Task BeginAsync(SecretVersion version, CancellationToken cancel)
+    private async Task BeginAsync(SecretVersion[] first, CancellationToken cancel)
     {
-        await registry.SetCurrentSecretAsync(version, cancel);
+        await Task.WhenAll(first.Select(version => registry.SetCurrentSecretAsync(version, cancel)));
         var snapshot = await read(cancel);
-        foreach (var (name, file) in DeployFiles.WithSecrets([version], snapshot))
+        foreach (var (name, file) in DeployFiles.WithSecrets(first, snapshot))
         {
             await registry.ReplaceFileAsync(snapshot.Jobs[name], file, cancel);
         }

@@ -1,8 +1,7 @@
-using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 
@@ -38,6 +37,7 @@ public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
         if (body.DesiredState is not null && target is null)
         {
             refusal = Refusal.BadRequest($"invalid desired state \"{body.DesiredState}\": expect inactive, loaded or launched");
+            refusal = refusal with { Code = ErrorCode.Invalid };
             return null;
         }
 
@@ -73,27 +73,17 @@ public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
             return null;
         }
 
-        var change = new UnitChange(isNew ? unit : null, target ?? TargetState.Inactive);
-        refusal = change.Admit(name, snapshot);
-        return refusal is null ? change : null;
+        return new(isNew ? unit : null, target ?? TargetState.Inactive);
     }
 
-    /// <summary>Returns the refusal of <see cref="AdmissionRules"/>, or null. A unit can always be stopped and unloaded.</summary>
-    public Refusal? Admit(string name, RegistrySnapshot snapshot)
+    /// <summary>Returns what the rules of admission must judge. That is nothing for a stop or an unload, which never wait.</summary>
+    internal Proposal ProposalOn(string name, RegistrySnapshot snapshot)
     {
-        if (Unit is null && Target <= snapshot.Jobs[name].TargetState)
-        {
-            return null;
-        }
-
-        var job = Proposal.UnitOf(name, Unit ?? snapshot.Jobs[name].Unit, Target, snapshot);
-        var verdict = AdmissionRules.Judge(new(snapshot, [job]) { Kind = ProposalKind.SingleUnit });
-        return verdict.Refusal is { } reason ? new(StatusCodes.Status409Conflict, reason) : null;
+        var present = snapshot.Jobs.GetValueOrDefault(name);
+        var file = Unit ?? present?.Unit ?? throw FleetApiException.NotFound("unit does not exist");
+        bool isLowering = Unit is null && Target <= present!.TargetState;
+        return new(snapshot, isLowering ? [] : [Proposal.UnitOf(name, file, Target, snapshot)]) { Kind = ProposalKind.SingleUnit };
     }
-
-    /// <inheritdoc cref="UploadRule.EnforceAsync"/>
-    public Task<string?> ReplicateUploadsAsync(IFilesApi? files, RegistrySnapshot before, CancellationToken cancel) =>
-        UploadRule.EnforceAsync(files, Unit is null ? [] : [Unit], _ => Task.FromResult(before), cancel);
 
     public Task WriteAsync(string name, IRegistry registry, RegistrySnapshot before, CancellationToken cancel) =>
         new UserOrder(Unit, Target, IsStop).WriteAsync(name, registry, before, cancel);
@@ -120,5 +110,8 @@ public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
 
 public sealed record Refusal(int Status, string Message)
 {
+    /// <summary>The <see cref="ErrorCode"/>, if the status does not tell it.</summary>
+    public string? Code { get; init; }
+
     public static Refusal BadRequest(string message) => new(StatusCodes.Status400BadRequest, message);
 }

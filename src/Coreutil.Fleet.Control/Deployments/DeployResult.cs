@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -108,7 +109,7 @@ public static class DeployResult
         bool isChanging = state.Restarts.Any(restart => restart.Units.Contains(job.Name)) || state.Move?.Units.Contains(job.Name) == true;
         bool isUp = state.StateOf(job, machineId)?.State.Activity.IsUp() == true;
         bool isFinal = hasNoPlace || (!isChanging && !isUp && Readiness.FindFailure(state, job, machineId) is not null);
-        string text = $"{instance} has this file already, but {trouble}: see 'fleetctl why {job.Name}', or restart it";
+        string text = $"{instance} has this file already, but {trouble}: see {Hint.Of("why", job.Name)}, or restart it";
         return new(new(ReasonCode.Incomplete, text, job.Name, machineId), HasFailed: isFinal, isFinal);
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
@@ -106,6 +107,15 @@ public static class DeploySteps
         bool IsDown(DeployStep step) => IsInstance(step) && Readiness.IsDown(state, new(step.Unit, step.Machine));
 
         bool IsDownAnywhere(DeployStep step) => steps.Any(other => other.Unit == step.Unit && IsDown(other));
+    }
+
+    /// <summary>Excuses the units that a lost machine keeps down, so that a rollback does not fail and bring the bad files back.</summary>
+    internal static ImmutableArray<DeployStep> ExcuseLost(ImmutableArray<DeployStep> steps, ClusterState state)
+    {
+        var lost = new LostMachines(state);
+        return [.. steps.Select(step => IsLost(step) ? step with { IsExcused = true } : step)];
+
+        bool IsLost(DeployStep step) => lost.Affect(step.Unit) && !Readiness.IsPresumedHealthy(state, new(step.Unit, step.Machine));
     }
 
     private static bool HasNoMachine(Job job, ClusterState state, Board board)
@@ -219,7 +229,7 @@ public static class DeploySteps
         }
 
         return steps.Exists(step => step.Target == TargetState.Launched)
-            ? $"{name}: it is stopped, and this file has not succeeded: run 'fleetctl start {name}' and deploy again, or leave the file out"
+            ? $"{name}: it is stopped, and this file has not succeeded: run {Hint.Of("start", name)} and deploy again, or leave the file out"
             : null;
     }
 
@@ -246,6 +256,7 @@ public static class DeploySteps
             return "a deployment cannot change Global=: unload the unit first";
         }
 
+        string restart = Hint.Of("restart", old.Name);
         bool getsAlias = old.Runs.Alias is { } alias && alias == changed.Application.OnceHash && alias != old.Application.OnceHash;
         bool isSameJob = old.Version == changed.Version || getsAlias;
         if (isSameJob && old is { RunsOnce: true, OnlyRun: { Result: RunResult.Failed or RunResult.Unknown } run })
@@ -253,16 +264,16 @@ public static class DeploySteps
             // A restart cannot work while only the files have a unit that the job needs.
             var missing = Dependency.UnitsOf(old, DependencyKinds.All).Where(files.ContainsKey).Except(state.Jobs.Keys)
                 .Except(state.Jobs.Keys.Select(Instance.ServiceOf));
-            string again = missing.Any() ? $"'fleetctl destroy {old.Name}' and this command" : "'fleetctl restart'";
+            string again = missing.Any() ? $"{Hint.Of("destroy", old.Name)} and this command" : restart;
             return $"it {run.Outcome}; change the file, or run it again with {again}. "
-                + $"If its work is done, run 'fleetctl mark-done {old.Name}'";
+                + $"If its work is done, run {Hint.Of("mark-done", old.Name)}";
         }
 
         if (old.Version == changed.Version)
         {
             bool hasFailed = changed.RunsOnce && old.RunsOnce
                 && state.HoldersOf(old.Name).Any(id => Readiness.FindFailure(state, old, id) is not null);
-            return hasFailed ? "the command has failed with this file: change the file, or run it again with 'fleetctl restart'" : null;
+            return hasFailed ? $"the command has failed with this file: change the file, or run it again with {restart}" : null;
         }
 
         return FindHolder(old, state) is { } service

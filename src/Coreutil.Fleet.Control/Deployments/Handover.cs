@@ -60,9 +60,18 @@ internal sealed class Handover(Deployment deployment, ClusterState state)
     }
 
     /// <summary>A machine that does not answer may still run either unit, even if its states have expired.</summary>
-    private RolloutAction.Wait? WaitForMachine(RenamedUnit old) => old.Machine is { } id && !state.HasAgent(id)
-        ? WaitBecause($"Machine({id}) has the data of {old.Unit}, and does not answer")
-        : null;
+    private RolloutAction? WaitForMachine(RenamedUnit old)
+    {
+        if (old.Machine is not { } id || state.HasAgent(id))
+        {
+            return null;
+        }
+
+        string reason = $"Machine({id}) has the data of {old.Unit}, and does not answer";
+        return deployment.Progress.IsAborted && !state.Machines.ContainsKey(id)
+            ? new RolloutAction.Advance(deployment.Progress.Fail(new(ReasonCode.MachineLost, reason)))
+            : WaitBecause(reason);
+    }
 
     private RolloutAction.Wait? WaitForStop(string unit)
     {

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments;
@@ -16,9 +16,8 @@ internal static class OperationRules
     public const string TooOld = "a fleetd of the cluster is too old for this";
 
     /// <summary>Returns the steps of a deployment, or the reason why it cannot begin.</summary>
-    /// <param name="isDryRun">True: another deployment may be under way.</param>
     public static (ImmutableArray<DeployStep> Steps, string? Refusal) PlanDeployment(
-        RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, bool isDryRun, int maxUnavailable,
+        RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isRollback, int maxUnavailable,
         StepOverrides overrides)
     {
         if (files.Keys.FirstOrDefault(snapshot.BrokenJobs.ContainsKey) is { } broken)
@@ -27,9 +26,7 @@ internal static class OperationRules
         }
 
         var state = Surge.WithoutExtras(ClusterState.Of(snapshot));
-        var (steps, impossible) = DeploySteps.Plan(state, files, isRollback, maxUnavailable, Leftovers.FindUnproven(snapshot), overrides);
-        string? busy = isDryRun ? null : WhyBusy(state) ?? state.DataRuns.Where(run => run.StopsUnits).Select(WhyBusy).FirstOrDefault();
-        return (steps, impossible ?? busy);
+        return DeploySteps.Plan(state, files, isRollback, maxUnavailable, Leftovers.FindUnproven(snapshot), overrides);
     }
 
     public static string? WhyBadPace(DeployPace pace)
@@ -88,12 +85,6 @@ internal static class OperationRules
         return $"this needs coreutil's fleetd on all machines{cause}";
     }
 
-    public static string WhyBusy(DataRun run) => $"{run.Title} is under way: wait for it, or run 'fleetctl data abort {run.Request.Unit}'";
-
-    public static string? WhyBusy(ClusterState state) => state.Deployment is { } running
-        ? $"deployment {running.Number} is under way: wait for it, or abort it with 'fleetctl rollback'"
-        : null;
-
     /// <summary>A drained machine counts as known while it is away, so that its drain can be ended.</summary>
     public static string? WhyUnknown(RegistrySnapshot snapshot, string machineId)
     {
@@ -114,7 +105,12 @@ internal static class OperationRules
             return new(ReasonCode.Conflict, notNative);
         }
 
-        var next = new Rollout(deployment, ClusterState.Of(snapshot)).Next();
-        return next is RolloutAction.Wait wait ? wait.Reason : null;
+        var state = ClusterState.Of(snapshot);
+        if (Conflicts.FindEarlier(deployment, state) is { } earlier)
+        {
+            return new(ReasonCode.Conflict, $"{earlier}");
+        }
+
+        return new Rollout(deployment, state).Next() is RolloutAction.Wait wait ? wait.Reason : null;
     }
 }

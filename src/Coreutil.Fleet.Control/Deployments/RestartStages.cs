@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -67,7 +68,7 @@ public static class RestartStages
         var needs = Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? []);
         if (needs.FirstOrDefault(name => state.Jobs.GetValueOrDefault(name) is { IsStopped: true }) is { } stopped)
         {
-            string text = $"{job.Name} needs {stopped}, which is stopped: 'fleetctl start {stopped}' starts both";
+            string text = $"{job.Name} needs {stopped}, which is stopped: {Hint.Of("start", stopped)} starts both";
             return Halt(restart, new(ReasonCode.Conflict, text));
         }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments;
@@ -166,7 +167,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return WaitForRelease() ?? Finish();
         }
 
-        if (state.Move is { } move)
+        if (state.Move is { } move && Claims.OfMove(move.Units, state).FindConflict(deployment.Plan.Reservation) is not null)
         {
             return new RolloutAction.WaitForMove(new(ReasonCode.Conflict, $"{string.Join(", ", move.Units)} is being moved"));
         }
@@ -244,6 +245,12 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         if (!Applied.IsEmpty)
         {
             var next = new BatchChooser(deployment, state).Choose([.. Applied.Reverse()]);
+            bool needsLostMachine = _progress.IsAborted && new LostMachines(state).HaveInstanceOf(Instance.ServiceOf(Applied[^1].Unit));
+            if (next.Obstacle is { } obstacle && needsLostMachine)
+            {
+                return Fail(ReasonCode.MachineLost, obstacle);
+            }
+
             return Begin(next, [.. next.Rest.Reverse(), .. next.Batch.Reverse(), .. Unapplied], _progress.Applied - next.Batch.Length);
         }
 

@@ -37,7 +37,7 @@ internal static class RunningJobs
 
     /// <summary>A restore destroys a new timer before its service, and it may have fired at the last moment.</summary>
     private static IEnumerable<string?> FindPlannedServices(ClusterState state) =>
-        from step in state.Deployment?.Plan.Steps ?? []
+        from step in state.DeploySteps
         where IsTimer(step.Unit)
         select Dependents.ReadTriggered(step.Unit, new(UnitText.Read(state.FindFile(step.To)?.Text ?? "")));
 

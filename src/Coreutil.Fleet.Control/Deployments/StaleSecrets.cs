@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Deployments;
@@ -26,8 +27,8 @@ public static class StaleSecrets
 
     /// <summary>Continues a sentence that begins with the unit's name.</summary>
     public static string Describe(string secret) =>
-        $"does not have the current value of the secret {secret}: run 'fleetctl secret deploy {secret}'";
+        $"does not have the current value of the secret {secret}: run {Hint.Of("secret deploy", secret)}";
 
-    private static bool IsChanging(string secret, RegistrySnapshot snapshot) => snapshot.Deployments.Values
-        .Any(deployment => !deployment.Progress.IsOver && deployment.Plan.AllSecrets.Any(change => change.To.Name == secret));
+    private static bool IsChanging(string secret, RegistrySnapshot snapshot) =>
+        snapshot.OpenDeployments.Any(deployment => deployment.Plan.AllSecrets.Any(change => change.To.Name == secret));
 }

@@ -170,7 +170,7 @@ internal sealed class StepForecast(ClusterState state)
     }
 
     /// <summary>A restore also takes a global unit off the machines that only its new file fits.</summary>
-    private bool MayLeave(Job global, string machineId) => _state.Deployment is { IsRestoring: true }
+    private bool MayLeave(Job global, string machineId) => _state.DeploymentOf(global.Name) is { IsRestoring: true }
         ? Placement.FindMismatch(global, _state.Machines[machineId], []) is not null
         : Placement.ChoosesOthers(global, _state.Machines[machineId]);
 

@@ -12,6 +12,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     private readonly Lazy<Board> _board = new(() => new(state));
     private readonly StepChanges _changes = new(deployment, state);
     private readonly EarlyRestarts _restarts = new(deployment, state);
+    private readonly LostMachines _lost = new(state);
 
     /// <summary>Returns what a user has done that keeps the steps from their goal, or null.</summary>
     public string? FindConflict(IEnumerable<DeployStep> steps) => FirstOf(steps.Select(FindConflict));
@@ -118,7 +119,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
             return new(ReasonCode.NotHealthy, $"{step.Unit} is still stopping");
         }
 
-        bool wasHealthy = step.Healthy.Contains(step.Unit) && !step.IsExcused;
+        bool wasHealthy = step.Healthy.Contains(step.Unit) && !step.IsExcused && !IsLost(step.Unit);
         if (!deployment.IsRestoring && !step.IsExcused)
         {
             // An instance for which no machine fits cannot show its health. It is excused if another instance tests the file.
@@ -149,7 +150,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         string? machineId = step.Machine ?? state.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine;
         return FirstOf(
             from name in step.Healthy
-            where name != step.Unit && state.Jobs.ContainsKey(name) && !AwaitsRestore(name) && !AwaitsRemoval(name)
+            where name != step.Unit && state.Jobs.ContainsKey(name) && !AwaitsRestore(name) && !AwaitsRemoval(name) && !IsLost(name)
             let job = state.Jobs[name]
             where !Readiness.IsLeftBehind(state, Instance.Of(job, machineId)) && !(deployment.IsRestoring && HasNoPlace(job))
             select FindTrouble(job, machineId));
@@ -167,6 +168,8 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         && (job.LaunchedOn == id || state.StateOf(job, id)?.State.Activity == Activity.Deactivating);
 
     private bool HasNoPlace(Job job) => job.TargetMachine is null && Schedule.HasNoPlace(job, state, _board.Value);
+
+    private bool IsLost(string unit) => deployment.IsRestoring && _lost.Affect(unit);
 
     private bool IsTestedByOthers(DeployStep step) => deployment.Plan.Steps
         .Where(other => other.To == step.To && Instance.ServiceOf(other.Unit) == Instance.ServiceOf(step.Unit))

@@ -34,10 +34,10 @@ public sealed class StopRule
         (_state, _board) = (state, new(state));
 
         // Nobody misses an extra or a surplus instance that is down. Its stop is still held back while it stands in for another one.
-        var surplus = (state.Deployment?.Plan.Removals ?? []).Select(removal => removal.Unit).ToHashSet(StringComparer.Ordinal);
+        var surplus = state.Deployments.SelectMany(open => open.Plan.Removals).Select(removal => removal.Unit).ToHashSet();
         _services = state.Jobs.Values.Where(job => Serves(job) && !job.IsExtra && !surplus.Contains(job.Name))
             .ToLookup(job => job.Service, StringComparer.Ordinal);
-        if (state.Deployment is { } deployment)
+        foreach (var deployment in state.Deployments)
         {
             foreach (var step in deployment.Batch)
             {
@@ -64,7 +64,7 @@ public sealed class StopRule
 
     /// <summary>Returns why the instances may not stop together now, or null.</summary>
     /// <param name="isRestoring">
-    /// An instance for which no machine fits does not count while another one stays healthy. No waiting would bring it back, so the loss of
+    /// An instance without a usable machine does not count while another one stays healthy. No waiting would bring it back, so the loss of
     /// a machine would otherwise leave the service with two versions.
     /// </param>
     public string? WhyNot(IReadOnlyCollection<Instance> stops, int maxUnavailable, bool isRestoring = false)
@@ -79,7 +79,7 @@ public sealed class StopRule
             var others = UnavailableOf(service).Where(other => !stopping.Contains(other.Instance)).ToList();
             if (isRestoring && InstancesOf(service).Count() > stopping.Length + others.Count)
             {
-                others.RemoveAll(other => Schedule.HasNoPlace(_state.Jobs[other.Instance.Unit], _state, _board));
+                others.RemoveAll(other => Schedule.IsStranded(_state.Jobs[other.Instance.Unit], _state, _board));
             }
 
             if (stopping.Length + others.Count > maxUnavailable)

@@ -32,7 +32,7 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
     /// <summary>Returns the removal of an extra instance that a move, or a halted or damaged deployment, has left, or null.</summary>
     public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state, IEnumerable<string> extras) => Remove(extras
         .Where(name => name != state.Move?.Extra).Select(name => state.Jobs[name])
-        .FirstOrDefault(job => job.Requirements.ExtraOf != state.Deployment?.Number || IsOrphan(job, state)));
+        .FirstOrDefault(job => state.Deployments.All(open => open.Number != job.Requirements.ExtraOf) || IsOrphan(job, state)));
 
     public static ClusterState WithoutExtras(ClusterState state) =>
         state with { Jobs = state.Jobs.RemoveRange(state.Jobs.Values.Where(job => job.IsExtra).Select(job => job.Name)) };

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine;
@@ -22,6 +23,7 @@ internal sealed class DataRecorder(EngineWrites writes, TimeProvider time)
             recording.FollowDisks();
         }
 
+        recording.FollowFoundFiles();
         recording.Follow(planner.Unrecorded);
 
         // After a loss of the registry, the units that still run must be recorded first.
@@ -36,13 +38,13 @@ internal sealed class DataRecorder(EngineWrites writes, TimeProvider time)
         return !recording.Changes.Any();
     }
 
-    /// <summary>Records the decisions that the store has accepted. Returns true if the machines may learn of them.</summary>
-    public async Task<bool> RecordAsync(Planner planner, ClusterState state, Decision[] accepted, CancellationToken cancel)
+    /// <summary>Records the decisions that the store has accepted. Returns the records, or null if no machine may learn of them.</summary>
+    public async Task<DataCatalog?> RecordAsync(Planner planner, ClusterState state, Decision[] accepted, CancellationToken cancel)
     {
         var recording = new DataRecording(state.With(accepted), time.GetUtcNow());
         planner.Unrecorded.UnionWith(accepted.Select(decision => decision.UnitName));
         recording.Follow(planner.Unrecorded);
-        return await WriteAsync(recording, planner, cancel) && recording.Barred.Count == 0;
+        return await WriteAsync(recording, planner, cancel) && recording.Barred.Count == 0 ? recording.State.Data : null;
     }
 
     private async Task<bool> WriteAsync(DataRecording recording, Planner planner, CancellationToken cancel)

@@ -377,16 +377,16 @@ public sealed class EngineLoop(
         _refused = refused;
         Decision[] accepted = [.. decisions.Where(decision => !refused.Contains(decision.UnitName))];
         await Writes.RestoreLaunchKeysAsync(accepted, snapshot, snapshot.Layout.StateTtl(settings.AgentTtl), cancel);
-        bool isRecorded = await Data.RecordAsync(planner, state, accepted, cancel);
-        if (isRecorded && !isBehind && _pace.TryBegin())
+        var records = await Data.RecordAsync(planner, state, accepted, cancel);
+        if (records is not null && !isBehind && _pace.TryBegin())
         {
-            var orders = planner.Assign(state, accepted);
+            var orders = planner.Assign(state with { Data = records }, accepted);
             await Writes.AssignAsync(orders, cancel);
             await TellAsync(snapshot.Layout, cancel);
             _pace.OnWritten(orders.Written.Length);
         }
 
-        _decidedFor = decisions.Length == 0 && isRecorded ? snapshot : null;
+        _decidedFor = decisions.Length == 0 && records is not null ? snapshot : null;
     }
 
     /// <summary>Publishes the layout in the lease, where all agents read whether assignments are used. Returns false if another engine has the lease.</summary>

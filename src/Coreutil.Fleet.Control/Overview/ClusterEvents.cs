@@ -42,7 +42,7 @@ internal static class ClusterEvents
             where text is not null
             select new ClusterEvent(now, unit.Name, unit.Machine, text);
 
-        ClusterEvent[] deployed = before.Deployment == after.Deployment ? [] : [new(now, "", "", $"deployment {after.Deployment}")];
+        var deployed = after.Deployments.Except(before.Deployments).Select(phase => new ClusterEvent(now, "", "", $"deployment {phase}"));
 
         // Failures come first, so that the limit does not hide them.
         return Limit([.. deployed.Concat(changed).Concat(left).Concat(states).Concat(destroyed).OrderBy(happened => happened.Text is not (UnitRow.Failed or UnitRow.Lost))]);

@@ -11,6 +11,10 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
     /// <summary>The number and the phase of the last deployment, such as <c>3 done</c>.</summary>
     public string Deployment { get; init; } = "";
 
+    /// <summary>The same for each deployment in the history, for the events.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Deployments { get; init; } = [];
+
     /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public EtcdHealth? Etcd { get; init; }
 
@@ -74,6 +78,10 @@ public sealed record UnitRow(
 
     public static ImmutableArray<string> States { get; } =
         [Running, Pending, Restarting, Unready, Failed, Lost, Starting, Stopping, Inactive, Stopped, Skipped];
+
+    /// <summary>For a pending unit: a short form of <see cref="Detail"/>. Null before 0.6.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Cause { get; init; }
 
     /// <summary>A unit that runs without being wanted, such as the service of a socket, must not make up for a wanted one that is down.</summary>
     public bool CountsAs(string state) => State == state && (IsWanted || state != Running);

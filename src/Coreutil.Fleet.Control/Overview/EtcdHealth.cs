@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client.Health;
 
 namespace Coreutil.Fleet.Overview;
@@ -43,7 +44,15 @@ public sealed record MemberRow(string Id, string Name, string Address, string Ma
 
     /// <summary>The member cannot be reached. Without a quorum the others are unhealthy too, but they give their own reasons.</summary>
     [JsonIgnore]
-    public bool IsSilent => State == Unhealthy && _wordsOfSilence.Any(words => Detail.Contains(words, StringComparison.Ordinal));
+    public bool IsSilent => State == Unhealthy && Has(HealthReport.Unreachable, _wordsOfSilence);
+
+    /// <inheritdoc cref="HealthReport.Codes"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Codes { get; init; }
+
+    /// <param name="words">What a member without codes says instead.</param>
+    internal bool Has(string code, string[] words) =>
+        Codes?.Split(' ').Contains(code) ?? words.Any(phrase => Detail.Contains(phrase, StringComparison.Ordinal));
 
     internal static MemberRow Of(CheckedMember found, string machine)
     {
@@ -53,6 +62,6 @@ public sealed record MemberRow(string Id, string Name, string Address, string Ma
             { IsHealthy: true, Alarm: var alarm } => (Healthy, alarm ?? ""),
             { Reason: var reason } => (Unhealthy, reason ?? "it gives no reason: see its log"),
         };
-        return new(found.Member.IdText, found.Member.Name, found.Member.PeerHost, machine, state, detail);
+        return new(found.Member.IdText, found.Member.Name, found.Member.PeerHost, machine, state, detail) { Codes = found.Report.Codes };
     }
 }

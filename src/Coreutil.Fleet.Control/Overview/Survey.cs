@@ -14,12 +14,9 @@ public static class Survey
     public static ClusterOverview Of(RegistrySnapshot snapshot)
     {
         var rows = RowsOf(snapshot);
-        var reasons = rows.Units.Any(unit => unit.State == UnitRow.Pending)
-            ? Schedule.Decide(ClusterState.Of(snapshot)).OfType<Decision.Wait>().ToDictionary(wait => wait.UnitName, wait => wait.Reason, StringComparer.Ordinal)
-            : [];
         return rows with
         {
-            Units = [.. rows.Units.Select(unit => unit.State == UnitRow.Pending ? unit with { Detail = reasons.GetValueOrDefault(unit.Name, unit.Detail) } : unit)],
+            Units = rows.Units.Any(unit => unit.State == UnitRow.Pending) ? WithReasons(rows.Units, snapshot) : rows.Units,
             Events = ClusterEvents.Recent(snapshot),
             Routes = RouteRows.Of(snapshot),
             Ingresses = RouteRows.IngressesOf(snapshot),
@@ -40,6 +37,7 @@ public static class Survey
         return new([.. snapshot.Machines.Keys.Concat(lost).Order(StringComparer.Ordinal).Select(id => MachineOf(snapshot, id, [.. byMachine[id]]))], units, [])
         {
             Deployment = snapshot.Deployments.Values.LastOrDefault()?.Summary ?? "",
+            Deployments = snapshot.Deployments.Values.Select(deployment => deployment.Summary),
             HaltedDrains = HaltedDrain.Among(snapshot.Drains),
         };
     }
@@ -74,6 +72,19 @@ public static class Survey
         Data = string.Join(", ", job.Requirements.Data.Where(data => !data.IsLink && data.Place.IsLasting).Select(data => data.Place)),
         Image = job.Application.Image?.Describe() ?? "",
     };
+
+    private static ImmutableArray<UnitRow> WithReasons(ImmutableArray<UnitRow> rows, RegistrySnapshot snapshot)
+    {
+        var state = ClusterState.Of(snapshot);
+        var decisions = Schedule.Decide(state);
+        var reasons = decisions.OfType<Decision.Wait>().ToDictionary(wait => wait.UnitName, wait => wait.Reason, StringComparer.Ordinal);
+        var board = new Board(state.With(decisions));
+        return [.. rows.Select(row => row.State == UnitRow.Pending ? Explain(row) : row)];
+
+        UnitRow Explain(UnitRow row) => reasons.TryGetValue(row.Name, out string? reason)
+            ? row with { Detail = reason, Cause = Schedule.WhyNowhere(state.Jobs[row.Name], state, board, isShort: true) }
+            : row with { Cause = state.Jobs[row.Name].IsGlobal ? row.Detail : "not scheduled yet" };
+    }
 
     private static MachineRow MachineOf(RegistrySnapshot snapshot, string id, UnitRow[] units)
     {

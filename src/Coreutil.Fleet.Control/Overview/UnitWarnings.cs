@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
@@ -15,6 +16,11 @@ internal static class UnitWarnings
         if (FindLackOfData(job, snapshot) is { } lack)
         {
             yield return lack;
+        }
+
+        if (DataTexts.FindStalePin(job) is { } stale)
+        {
+            yield return stale;
         }
 
         var backups = snapshot.Backups.GetValueOrDefault(job.Name);
@@ -42,7 +48,7 @@ internal static class UnitWarnings
         bool isPlaced = job.TargetMachine is not null || job.IsGlobal;
         foreach (string secret in job.Application.SecretNames.Where(name => isPlaced && snapshot.CurrentSecret(name) is null))
         {
-            yield return $"needs the secret {secret}, which is not set: run 'fleetctl secret set {secret}'";
+            yield return $"needs the secret {secret}, which is not set: run {Hint.Of("secret set", secret)}";
         }
     }
 
@@ -54,7 +60,12 @@ internal static class UnitWarnings
             return null;
         }
 
-        var state = new ClusterState(snapshot.Machines, snapshot.Jobs) { Data = snapshot.Data, Hosts = snapshot.Hosts };
+        var state = new ClusterState(snapshot.Machines, snapshot.Jobs)
+        {
+            Data = snapshot.Data,
+            Hosts = snapshot.Hosts,
+            Drains = snapshot.Drains,
+        };
         return DataTexts.FindWarning(job, machineId, state, "started");
     }
 }

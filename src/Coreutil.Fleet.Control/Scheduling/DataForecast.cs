@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Data;
 
@@ -9,6 +10,10 @@ public sealed record DataNotice(string Unit, string Text, bool IsWaiting)
 {
     /// <summary>The service that has the same data on another machine. A command for that service prints the notice too.</summary>
     public string? Owner { get; init; }
+
+    /// <inheritdoc cref="DataWait.Keeper"/>
+    [JsonIgnore]
+    public string? Keeper { get; init; }
 }
 
 /// <summary>Finds the wanted units that lack their data, or will lack it once they are placed.</summary>
@@ -38,13 +43,13 @@ internal static class DataForecast
     private static bool IsUnsettled(Job job, ClusterState state) =>
         job.TargetMachine is { } machineId ? DataPull.WhyLeave(job, machineId, state) is not null : job.NeedsMachine;
 
-    private static DataNotice? FindNotice(Job job, ClusterState state, Lazy<Board> board)
+    public static DataNotice? FindNotice(Job job, ClusterState state, Lazy<Board> board)
     {
         string? machineId = job.TargetMachine ?? Schedule.Choose(job, state, board.Value)?.Id;
-        string? wait = machineId is null ? FindWait(job, state, board.Value) : DataTexts.FindStuck(job, state);
+        var wait = machineId is null ? FindWait(job, state, board.Value) : DataTexts.FindStuck(job, state);
         if (wait is not null)
         {
-            return new(job.Name, wait, IsWaiting: true);
+            return new(job.Name, wait.Cause, IsWaiting: true) { Keeper = wait.Keeper };
         }
 
         string? warning = machineId is null ? DataTexts.FindRisk(job, state) : DataTexts.FindWarning(job, machineId, state, "starts");
@@ -56,7 +61,7 @@ internal static class DataForecast
         .FirstOrDefault(use => use is { Role: DataRole.Owner, IsPlaced: true } && use.Unit != job.Name && use.Machine != machineId)?.Unit;
 
     /// <summary>A unit whose peer has no machine yet waits for its data only if that peer does.</summary>
-    private static string? FindWait(Job job, ClusterState state, Board board)
+    private static DataWait? FindWait(Job job, ClusterState state, Board board)
     {
         var peers = Dependents.Of(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Peers ?? []);
         var leaders = peers.Prepend(job.Name).Select(state.Jobs.GetValueOrDefault).OfType<Job>()
@@ -65,7 +70,7 @@ internal static class DataForecast
         {
             if (Schedule.FindWaitForData(leader, state, board) is { } wait)
             {
-                return leader.Name == job.Name ? wait : $"follows {leader.Name}, which {wait}";
+                return leader.Name == job.Name ? wait : wait with { Cause = $"follows {leader.Name}, which {wait}" };
             }
         }
 

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -90,6 +91,13 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         return [.. places.Select(place => ViewOf(unit, place)).Where(view => view.Uses.Length > 0)];
     }
 
+    /// <summary>Returns the unit's machine if that has reported the loss of its files, or null.</summary>
+    public static string? FindVanished(string unit, ClusterState state)
+    {
+        string? machineId = state.Jobs.GetValueOrDefault(unit)?.TargetMachine;
+        return state.Jobs.Values.Any(waiting => state.NoteOf(waiting, machineId)?.Vanished?.Unit == unit) ? machineId : null;
+    }
+
     private static bool IsCurrent(DataUse use) => use.Standing == DataStanding.Current;
 
     private static string WhyUnknown(string name) => $"no data of {name} is on record: see 'fleetctl data list'";
@@ -165,8 +173,8 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         }
 
         return $"a move or restore has superseded the copy on {Label(machineId)}: "
-            + $"to take the current data there, run 'fleetctl data move {unit} MACHINE'; "
-            + $"to go back to the old files, add --force --no-block, and then run 'fleetctl data backup --force {unit}'";
+            + $"to take the current data there, run {Hint.Of("data move", unit, "MACHINE")}; "
+            + $"to go back to the old files, add --force --no-block, and then run {Hint.Of("data backup --force", unit)}";
 
         bool HasBackup(DataUse use) => state.Jobs.GetValueOrDefault(use.Unit)?.Application.Backup is not null;
     }
@@ -189,7 +197,7 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             {
                 string advice = strays is [var (machine, place), ..]
                     ? $"remove {place} on {Label(machine)}, and run the command again"
-                    : $"stop the unit, remove the files on one machine, and run 'fleetctl data use {unit} MACHINE'";
+                    : $"stop the unit, remove the files on one machine, and run {Hint.Of("data use", unit, "MACHINE")}";
                 return $"no machine without a copy can take {job.Name}, and fleet deletes no file: {advice}";
             }
         }

@@ -38,7 +38,8 @@ internal static class Forecast
             select $"{job.Name} {loss}: {obstacle}").FirstOrDefault();
     }
 
-    private static ClusterState Settle(ClusterState state)
+    /// <summary>Returns the cluster once the engine has nothing more to decide.</summary>
+    public static ClusterState Settle(ClusterState state)
     {
         for (int pass = 0; pass < MostPasses && Schedule.Decide(state).RemoveAll(decision => decision is Decision.Wait) is { IsEmpty: false } decisions; pass++)
         {

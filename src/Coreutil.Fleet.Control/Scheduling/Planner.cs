@@ -112,7 +112,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
         && one.DataRuns.Where(run => run.StopsUnits).SequenceEqual(other.DataRuns.Where(run => run.StopsUnits));
 
     private static IEnumerable<string> StickyUnitsOf(ClusterState state) =>
-        (state.Deployment?.Plan.Steps ?? []).Where(step => step.WasSticky || step.Renames is not null).Select(step => step.Unit);
+        state.DeploySteps.Where(step => step.WasSticky || step.Renames is not null).Select(step => step.Unit);
 
     /// <summary>True if the job has changed, and is global or has a global trigger.</summary>
     private static bool ConcernsAllMachines(string name, ClusterState before, ClusterState after, Board board)

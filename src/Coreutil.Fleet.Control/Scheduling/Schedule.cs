@@ -93,7 +93,7 @@ public static class Schedule
             { TargetState: TargetState.Inactive } => "target state inactive: it is on no machine until it is loaded or started",
             { IsGlobal: true } => $"global: runs on the {fitting} of {machines.Length} machines that fit",
             { TargetMachine: { } on } when state.FindHold(job, on) is { } run => $"it is unloaded while {run.Title} is under way",
-            { TargetMachine: { } on } when !state.Machines.ContainsKey(on) && IsStuck(job, on, board) => WhyStuck(job, state),
+            { TargetMachine: { } on } when !state.Machines.ContainsKey(on) && IsStuck(job, on, board) => WhyStuck(job, state, board),
             { TargetMachine: { } on } when !state.Machines.ContainsKey(on) => $"its Machine({on}) does not answer; it stays assigned until the engine takes it away",
             { TargetMachine: { } on } when WhyLeave(job, on, state, board) is { } reason => $"leaves Machine({on}): {reason}",
             { TargetMachine: { } on } when FindSticky(job, on, board) is { } setting =>
@@ -121,8 +121,8 @@ public static class Schedule
         bool Fits(MachineState machine) => FindObstacle(job, machine, state, board, data) is null;
     }
 
-    /// <summary>Continues a sentence that begins with the job's name. Returns null unless strict data leaves it no machine.</summary>
-    internal static string? FindWaitForData(Job job, ClusterState state, Board board)
+    /// <summary>Returns null unless strict data leaves the job no machine.</summary>
+    internal static DataWait? FindWaitForData(Job job, ClusterState state, Board board)
     {
         var data = new DataPull(job, state, board);
         if (data.IsFree || Choose(job, state, board) is not null)
@@ -138,6 +138,14 @@ public static class Schedule
     /// <summary>True if the job waits because no machine fits, and not because a copy of it still stops.</summary>
     internal static bool HasNoPlace(Job job, ClusterState state, Board board) =>
         job is { IsGlobal: false, TargetMachine: null } && !state.HoldersOf(job.Name).Any() && Choose(job, state, board) is null;
+
+    /// <summary>True if the job's machine is lost, and the job stays assigned to it because it or its group is sticky.</summary>
+    internal static bool IsOnLostMachine(Job job, ClusterState state, Board board) =>
+        job.TargetMachine is { } id && !state.Machines.ContainsKey(id) && IsStuck(job, id, board);
+
+    /// <summary>True if the job cannot run until a machine comes or a user acts.</summary>
+    internal static bool IsStranded(Job job, ClusterState state, Board board) =>
+        HasNoPlace(job, state, board) || IsOnLostMachine(job, state, board);
 
     private static IEnumerable<Decision.Unschedule> TakeMisplaced(ClusterState state, Board board, IReadOnlyList<Job> jobs)
     {
@@ -222,10 +230,14 @@ public static class Schedule
     private static bool IsStuck(Job job, string machineId, Board board) => FindSticky(job, machineId, board) is not null;
 
     /// <summary>Returns the setting that keeps the job's group on the machine, or null.</summary>
-    private static string? FindSticky(Job job, string machineId, Board board) =>
-        board.GroupOf(job, machineId).Prepend(job).FirstOrDefault(other => other.Requirements.IsSticky)?.Requirements.StickySetting;
+    private static string? FindSticky(Job job, string machineId, Board board)
+    {
+        var keeper = board.GroupOf(job, machineId).Prepend(job).FirstOrDefault(other => other.Requirements.IsSticky);
+        string? setting = keeper?.Requirements.StickySetting;
+        return keeper is null || keeper.Name == job.Name ? setting : $"{setting} of {keeper.Name}";
+    }
 
-    internal static string WhyStuck(Job job, ClusterState state)
+    internal static string WhyStuck(Job job, ClusterState state, Board board)
     {
         if (DataTexts.FindStuck(job, state) is { } wait)
         {
@@ -234,7 +246,8 @@ public static class Schedule
 
         var kept = DataView.Of(job, state).Where(view => view.IsKept).Select(view => view.Place);
         string loss = kept.Any() ? $", without its data {string.Join(" and ", kept)}" : "";
-        return $"Sticky=true keeps it on Machine({job.TargetMachine}), which does not answer; unload it to let it start elsewhere{loss}";
+        string setting = FindSticky(job, job.TargetMachine!, board) ?? job.Requirements.StickySetting;
+        return $"{setting} keeps it on Machine({job.TargetMachine}), which does not answer; unload it to let it start elsewhere{loss}";
     }
 
     private static string? FindObstacle(Job job, MachineState machine, ClusterState state, Board board, DataPull data)
@@ -336,7 +349,7 @@ public static class Schedule
     /// unit, so that one gets the machine that is best now.
     /// </summary>
     private static IEnumerable<string> FindPrepared(Job job, ClusterState state) => state.Preparations
-        .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash && state.Deployment?.Plan.Creates(job.Name) != true)
+        .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash && state.DeploymentOf(job.Name)?.Plan.Creates(job.Name) != true)
         .Select(one => one.Machine);
 
     /// <summary>A stand-in prefers the machine of its unit, which has its downloads and the units that follow it.</summary>
@@ -401,7 +414,8 @@ public static class Schedule
         var holders => $"still stopping on Machine({holders[0]})",
     };
 
-    internal static string WhyNowhere(Job job, ClusterState state, Board board)
+    /// <param name="isShort">Names the obstacle of only one machine.</param>
+    internal static string WhyNowhere(Job job, ClusterState state, Board board, bool isShort = false)
     {
         if (FindCircular(job, board) is { } other)
         {
@@ -430,6 +444,11 @@ public static class Schedule
 
         var data = new DataPull(job, state, board);
         var told = board.Machines.Values.Take(LongestList).Select(one => $"{one.Id}: {FindObstacle(job, one, state, board, data)}");
+        if (isShort)
+        {
+            return told.First();
+        }
+
         string all = string.Join("; ", told);
         return board.Machines.Count > LongestList ? $"{all}; and {board.Machines.Count - LongestList} more" : all;
     }

@@ -20,7 +20,13 @@ public sealed record Job
     /// <summary>The store's index at the creation of the job. A later job has a higher index.</summary>
     public ulong CreatedIndex { get; init; }
 
-    public XFleetRequirements Requirements { get; init; } = XFleetRequirements.None;
+    public XFleetRequirements Requirements
+    {
+        get => Relocation is { } moved && moved.Pin == field.MachineId ? field with { MovedTo = moved.Machine } : field;
+        init;
+    } = XFleetRequirements.None;
+
+    public Relocation? Relocation { get; init; }
 
     /// <summary>The machines where a global unit has another file, with its hash.</summary>
     public ImmutableSortedDictionary<string, string> Exceptions { get; init; } = JobVersion.NoExceptions;
@@ -95,3 +101,7 @@ public sealed record StoredUnit(string Hash, string Text)
     /// <inheritdoc cref="ApplicationSettings.NeededRevision"/>
     public int NeededRevision => new XFleetSection("", new(UnitText.Read(Text))).FindNeededRevision().Revision;
 }
+
+/// <summary>A move or restore has taken a unit off the machine of its <c>MachineID=</c>. It counts while the file has that line.</summary>
+/// <param name="Pin">The value of the line.</param>
+public sealed record Relocation(string Pin, string Machine);

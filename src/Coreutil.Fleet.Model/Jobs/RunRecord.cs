@@ -151,4 +151,7 @@ public sealed record SupplyNote(string Hash, string Text, bool IsFinal)
 
     /// <summary>The copy whose files the unit waits for.</summary>
     public RecordedCopy? Vanished { get; init; }
+
+    /// <summary>A new copy that had files before its first start.</summary>
+    public RecordedCopy? Found { get; init; }
 }

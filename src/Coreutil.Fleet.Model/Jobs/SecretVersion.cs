@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Jobs;
 
@@ -19,7 +20,7 @@ public sealed record SecretVersion(string Name, string Id)
         text.Length is > 0 and <= LongestName && char.IsAsciiLetterOrDigit(text[0])
         && text.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_');
 
-    public static string WhyMissing(string name) => $"the secret {name} is not set: run 'fleetctl secret set {name}'";
+    public static string WhyMissing(string name) => $"the secret {name} is not set: run {Hint.Of("secret set", name)}";
 
     /// <summary>Reads the form of <see cref="ToString"/>. Returns null for any other text.</summary>
     public static SecretVersion? Parse(string text) =>

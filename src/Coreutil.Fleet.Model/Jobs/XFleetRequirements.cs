@@ -38,6 +38,9 @@ public sealed record XFleetRequirements
     /// <summary>The only machine where the unit may run, as a full ID or its first eight characters.</summary>
     public string? MachineId { get; init; }
 
+    /// <summary>The machine that the unit may have in place of that one, because of a <see cref="Relocation"/>.</summary>
+    public string? MovedTo { get; init; }
+
     /// <summary>Units that must already be on the same machine.</summary>
     public ImmutableSortedSet<string> Peers { get; init; } = _noWords;
 
@@ -79,6 +82,9 @@ public sealed record XFleetRequirements
 
     /// <summary>The unit is a command that ends: a job, or a oneshot service that does not remain active.</summary>
     public bool IsOneTime { get; init; }
+
+    /// <summary>The file has <c>Type=oneshot</c>, also if the unit remains active.</summary>
+    public bool IsOneshot { get; init; }
 
     /// <summary>The units whose stop also stops this unit.</summary>
     public ImmutableArray<string> Needs { get; init; } = [];
@@ -146,6 +152,7 @@ public sealed record XFleetRequirements
             IsStrict = stickiness == Stickiness.Strict,
             Data = NamedData.Read(unitName, file, application.Container),
             NeedsMember = section.One(XFleetTable.MembersOnly) == true,
+            IsOneshot = file.Value("Service", "Type") == "oneshot",
             IsOneTime = isOneshot || application.IsJob,
             Resources = Resources.Read(section.One(XFleetTable.Memory) ?? 0, file),
             Needs = Dependents.ReadNeeds(unitName, file),
@@ -161,8 +168,9 @@ public sealed record XFleetRequirements
         };
     }
 
-    public bool IsMetBy(string machineId) =>
-        MachineId is null || MachineId == machineId || (machineId.Length > 8 && MachineId == machineId[..8]);
+    public bool IsMetBy(string machineId) => MachineId is null || IsPinnedTo(machineId) || MovedTo == machineId;
+
+    public bool IsPinnedTo(string machineId) => MachineId == machineId || (machineId.Length > 8 && MachineId == machineId[..8]);
 
     /// <summary>Returns the first metadata requirement that the machine does not meet, or null.</summary>
     public string? FirstUnmetMetadata(IReadOnlyDictionary<string, string> metadata)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
@@ -41,6 +42,13 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
 
     [JsonIgnore]
     public bool IsRestoring => Progress.Phase == OperationPhase.Restoring;
+
+    [JsonIgnore]
+    public string Title => Plan.App is null ? $"deployment {Number}" : $"deployment {Number} of {Plan.App}";
+
+    /// <summary>The command that aborts this deployment. It does nothing once that has ended.</summary>
+    [JsonIgnore]
+    public string AbortHint => Hint.ForApp(Plan.App, "rollback --abort", $"{Number}");
 }
 
 /// <summary>The steps of a deployment. Between two batches the engine may reorder the steps that are still to do, and add some.</summary>
@@ -63,6 +71,12 @@ public sealed record DeployPlan(
 
     /// <summary>The secrets that change together with <see cref="Secret"/>.</summary>
     public SecretChange[]? OtherSecrets { get; init; }
+
+    /// <summary>The first values that were set together with those. They count only once the deployment is done.</summary>
+    public SecretVersion[]? NewSecrets { get; init; }
+
+    /// <summary>A plan of an earlier release has reserved everything.</summary>
+    public Reservation Reservation { get => field ?? Reservation.Everything; init; }
 
     [JsonIgnore]
     public SecretChange[] AllSecrets => Secret is null ? [] : [Secret, .. OtherSecrets ?? []];
@@ -208,6 +222,10 @@ public sealed record DeployProgress(OperationPhase Phase, int Applied, int Check
 
     [JsonIgnore]
     public bool IsOver => Phase is not (OperationPhase.Running or OperationPhase.Restoring);
+
+    /// <summary>A user waits for the restore, so it ends where it would have to wait for a lost machine.</summary>
+    [JsonIgnore]
+    public bool IsAborted => Code == ReasonCode.Aborted;
 
     /// <summary>Begins to restore the old version in all applied steps. A failure during this ends the deployment.</summary>
     public DeployProgress Fail(OperationReason reason)

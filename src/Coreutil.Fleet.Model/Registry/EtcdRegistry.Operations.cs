@@ -19,11 +19,17 @@ public sealed partial class EtcdRegistry
 
     private static readonly TimeSpan _resultTtl = TimeSpan.FromMinutes(10);
 
-    public async Task<bool> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel)
+    public async Task<Deployment?> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel)
     {
         await Waiting.EachAsync(files, Writers, file => StoreUnitAsync(file, cancel));
         string plan = JsonSerializer.Serialize(deployment.Plan, OperationJson.Default.DeployPlan);
-        return await SwapAsync(paths.DeployPlan(deployment.Number), text => text is null, plan, cancel) > 0;
+        string key = paths.DeployPlan(deployment.Number);
+        if (await SwapAsync(key, text => text is null, plan, cancel) > 0)
+        {
+            return null;
+        }
+
+        return OperationJson.ReadDeployment(deployment.Number, (await keys.FindAsync(key, cancel))?.Value, progressText: null);
     }
 
     public Task ForgetDeploymentsAsync(IEnumerable<int> numbers, CancellationToken cancel) =>
@@ -90,6 +96,21 @@ public sealed partial class EtcdRegistry
 
     public Task KeepStickyAsync(string name, string? hash, CancellationToken cancel) =>
         hash is null ? TryDeleteAsync(paths.Sticky(name), new(), cancel) : keys.SetAsync(paths.Sticky(name), hash, new(), cancel);
+
+    public async Task<ulong> RelocateAsync(string name, Relocation relocation, CancellationToken cancel)
+    {
+        string value = JsonSerializer.Serialize(relocation, OperationJson.Default.Relocation);
+        return (await keys.SetAsync(paths.Relocation(name), value, new(), cancel)).Node.ModifiedIndex;
+    }
+
+    public async Task<ulong> SetTicketAsync(string id, Ticket ticket, TimeSpan ttl, bool isRenewal, CancellationToken cancel)
+    {
+        string value = JsonSerializer.Serialize(ticket, OperationJson.Default.Ticket);
+        var write = keys.SetAsync(paths.Ticket(id), value, new(ttl, PrevExist: isRenewal ? true : null), cancel);
+        return (await EchoAsync(write, cancel)).Node.ModifiedIndex;
+    }
+
+    public Task RemoveTicketAsync(string id, CancellationToken cancel) => TryDeleteAsync(paths.Ticket(id), new(), cancel);
 
     public Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel)
     {

@@ -72,8 +72,8 @@ public interface IRegistry : IApplicationRegistry
 
     Task<ulong> UnscheduleAsync(string name, string machineId, CancellationToken cancel);
 
-    /// <summary>Stores the files and the plan. Returns false if another deployment has taken the number.</summary>
-    Task<bool> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel);
+    /// <summary>Stores the files and the plan. Returns null, or the other deployment that has taken this number.</summary>
+    Task<Deployment?> BeginDeploymentAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel);
 
     Task ForgetDeploymentsAsync(IEnumerable<int> numbers, CancellationToken cancel);
 
@@ -104,6 +104,15 @@ public interface IRegistry : IApplicationRegistry
 
     /// <summary>Begins a drain anew, or ends it with null.</summary>
     Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel);
+
+    /// <summary>Returns the index of the write.</summary>
+    /// <param name="isRenewal">The write fails if the ticket has expired.</param>
+    Task<ulong> SetTicketAsync(string id, Ticket ticket, TimeSpan ttl, bool isRenewal, CancellationToken cancel);
+
+    Task RemoveTicketAsync(string id, CancellationToken cancel);
+
+    /// <summary>Returns the index of the write.</summary>
+    Task<ulong> RelocateAsync(string name, Relocation relocation, CancellationToken cancel);
 
     /// <summary>Returns the index of the write, or 0 if a user has changed or ended the drain.</summary>
     Task<ulong> ChangeDrainAsync(string machineId, Drain present, Drain wanted, CancellationToken cancel);

@@ -20,6 +20,8 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(BackupRecord))]
 [JsonSerializable(typeof(ClusterBackupState))]
 [JsonSerializable(typeof(ImmutableArray<RecordedCopy>), TypeInfoPropertyName = "RecordedCopies")]
+[JsonSerializable(typeof(Ticket))]
+[JsonSerializable(typeof(Relocation))]
 [JsonSerializable(typeof(Move))]
 [JsonSerializable(typeof(Drain))]
 [JsonSerializable(typeof(Restart))]
@@ -39,7 +41,7 @@ public sealed partial class OperationJson : JsonSerializerContext
         TryRead(planText, Default.DeployPlan) is { Pace: { Batch: > 0, MaxUnavailable: > 0, Wait.TotalHours: <= 1 } } plan && ReadProgress(progressText) is { } progress
         && plan.Steps.All(step => step is not null && !step.Healthy.Contains(null!)) && plan.Surge?.Contains(null!) != true
         && !plan.AllSecrets.Contains(null) && plan.Files?.ContainsValue(null!) != true && !plan.Removals.Contains(null)
-        && plan.StandIns?.Contains(null) != true
+        && plan.StandIns?.Contains(null) != true && plan.NewSecrets?.Contains(null) != true
         && (uint)progress.Applied <= plan.Steps.Length && (uint)progress.Checked <= plan.Steps.Length
             ? new(number, plan, progress)
             : new(

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -163,6 +164,8 @@ public sealed class RegistryKeys(string prefix)
 
     public string Operation(string id) => $"{Operations}/{id}";
 
+    public string Ticket(string id) => $"{Root}/x-tickets/{id}";
+
     public string Restart(string name) => $"{Root}/x-restarts/{name}";
 
     public string Deployment(int number) => $"{Root}/x-deployments/{number}";
@@ -188,6 +191,8 @@ public sealed class RegistryKeys(string prefix)
 
     /// <summary>Has the hash of the file for which <see cref="Jobs.Job.StaysSticky"/> holds.</summary>
     public string Sticky(string name) => $"{Root}/job/{name}/x-sticky";
+
+    public string Relocation(string name) => $"{Root}/job/{name}/x-relocation";
 
     /// <summary>The application of a unit. It is not in the unit's file, so an adoption restarts nothing.</summary>
     public string App(string name) => $"{Root}/job/{name}/x-app";

@@ -85,8 +85,13 @@ public sealed record RegistrySnapshot
     /// <inheritdoc cref="RegistryKeys.NewerUnits"/>
     public bool HasNewerUnits { get; init; }
 
-    /// <summary>The latest deployments by number. Only the last one can be under way.</summary>
+    /// <summary>The latest deployments by number.</summary>
     public ImmutableSortedDictionary<int, Deployment> Deployments { get; init; } = ImmutableSortedDictionary<int, Deployment>.Empty;
+
+    /// <summary>The deployments that are under way, oldest first.</summary>
+    public IEnumerable<Deployment> OpenDeployments => Deployments.Values.Where(deployment => !deployment.Progress.IsOver);
+
+    public ImmutableSortedDictionary<string, Ticket> Tickets { get; init; } = Sorted<Ticket>();
 
     /// <summary>The published states, sorted by unit and machine.</summary>
     public IEnumerable<PublishedState> States => StatesByUnit.Values.SelectMany(states => states.Values);

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Registry.Watching;
 using Coreutil.Units.Files;
 
@@ -159,6 +160,7 @@ internal sealed class RegistryView
         var drains = _snapshot.Drains.ToBuilder();
         var restarts = _snapshot.Restarts.ToBuilder();
         var operations = _snapshot.Operations.ToBuilder();
+        var tickets = _snapshot.Tickets.ToBuilder();
         var assignments = _snapshot.Assignments.ToBuilder();
         var secrets = _snapshot.Secrets.ToBuilder();
         var certificates = _snapshot.Certificates.ToBuilder();
@@ -223,6 +225,9 @@ internal sealed class RegistryView
                     var operation = OperationJson.ReadOperation(leaves.GetValueOrDefault("").Value);
                     Put(operations, branch.Name, operation?.Id == branch.Name ? operation : null);
                     break;
+                case "x-tickets":
+                    Put(tickets, branch.Name, ReadTicket(leaves.GetValueOrDefault("")));
+                    break;
                 case "x-secrets":
                     Put(secrets, branch.Name, leaves.Count > 0 ? ReadSecret(branch.Name, leaves) : null);
                     break;
@@ -281,6 +286,7 @@ internal sealed class RegistryView
             Drains = drains.ToImmutable(),
             Restarts = restarts.ToImmutable(),
             Operations = operations.ToImmutable(),
+            Tickets = tickets.ToImmutable(),
             Secrets = secrets.ToImmutable(),
             Certificates = certificates.ToImmutable(),
             SupplyNotes = notes.ToImmutable(),
@@ -309,6 +315,12 @@ internal sealed class RegistryView
         var runs = leaves.Where(leaf => leaf.Key.StartsWith(Runs, StringComparison.Ordinal));
         var read = OperationJson.ReadDeployment(number, leaves.GetValueOrDefault("plan").Value, leaves.GetValueOrDefault("progress").Value);
         return read with { PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value) };
+    }
+
+    private static Ticket? ReadTicket(MirroredKey key)
+    {
+        var ticket = OperationJson.TryRead(key.Value, OperationJson.Default.Ticket);
+        return ticket is { Place: 0 } ? ticket with { Place = key.CreatedIndex } : ticket;
     }
 
     private string? OwnerOf(string unit) => _branches.GetValueOrDefault(new("job", unit))?.GetValueOrDefault("x-app").Value;
@@ -441,6 +453,7 @@ internal sealed class RegistryView
 
         // Reuse the parsed requirements, because the text rarely changes while the states change often.
         var requirements = _snapshot.Jobs.TryGetValue(name, out var before) && before.Unit.Hash == hash && !before.StaysSticky
+            && before.Relocation is null
             ? before.Requirements
             : UnitText.ReadRequirements(name, UnitText.Read(text));
         bool staysSticky = Value("x-sticky") == hash;
@@ -459,6 +472,7 @@ internal sealed class RegistryView
             CreatedIndex = stored.CreatedIndex,
             Requirements = staysSticky ? requirements with { IsSticky = true } : requirements,
             StaysSticky = staysSticky,
+            Relocation = OperationJson.TryRead(Value("x-relocation"), OperationJson.Default.Relocation),
             Runs = OperationJson.ReadRuns(Value("x-runs")),
             Repairs = OperationJson.TryRead(Value("x-repairs"), OperationJson.Default.RepairRecord),
         }, null);

@@ -74,20 +74,6 @@ public sealed partial class ResticAccess
         }
     }
 
-    /// <summary>Returns why no backup could work with a value, or null.</summary>
-    public static string? WhyUnusable(string secret, byte[] value)
-    {
-        try
-        {
-            _ = new ResticAccess(secret, value, name: "");
-            return null;
-        }
-        catch (InvalidDataException unusable)
-        {
-            return $"the backups could not use this value: {unusable.Message}";
-        }
-    }
-
     /// <summary>Returns the access to another repository below the same secret.</summary>
     public ResticAccess Beside(string name) => new(Secret, _value, name);
 

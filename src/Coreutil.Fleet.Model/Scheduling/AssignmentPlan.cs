@@ -107,7 +107,11 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     {
         if (job is not { Requirements.IsStrict: true, IsExtra: false } || DataView.RoleOf(job) != DataRole.Owner)
         {
-            return [];
+            return
+                from record in job.Requirements.Data.IsEmpty ? [] : data.UsedBy(job.Name)
+                from use in record.Uses
+                where use is { IsFirst: true, IsUnchosen: true } && (use.Unit, use.Machine) == (job.Name, machineId)
+                select new RecordedCopy(job.Name, record.Place.Key, use.Stamp, IsFirst: true);
         }
 
         return

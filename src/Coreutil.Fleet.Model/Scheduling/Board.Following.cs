@@ -39,7 +39,7 @@ public sealed partial class Board
             CountInstances(JobsOn(id).Jobs, id, -1);
         }
 
-        (Machines, _jobs) = (state.Machines, state.Jobs);
+        (Machines, _jobs, _data) = (state.Machines, state.Jobs, state.Data);
         _moved.Clear();
         foreach (string id in changed)
         {

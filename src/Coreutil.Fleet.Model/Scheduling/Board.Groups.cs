@@ -27,6 +27,10 @@ public sealed partial class Board
     /// <summary>Returns the job, and all jobs of the machine that <c>MachineOf=</c>, a trigger or shared data ties to it.</summary>
     public ImmutableArray<Job> GroupOf(Job job, string machineId) => GroupOf(job, one => PeersOf(one, machineId));
 
+    /// <summary>Returns <see cref="DataUsers.Around"/>, without the pairs that <see cref="Spreading"/> lets part.</summary>
+    public IEnumerable<PlacedJob> SharersOf(Job job) => DataUsers.Around(job).Where(other =>
+        !Spreading.AreOnlyNested(job, other.Job) || !Spreading.Spreads(job.Requirements.IsSticky ? other.Job : job, _jobs, _data));
+
     /// <summary>True if the job has a reason to join a unit of the machine. Guests of its data are none if they can follow it.</summary>
     public bool HasTieOn(Job job, string machineId)
     {
@@ -70,7 +74,7 @@ public sealed partial class Board
     private IEnumerable<Job> PeersOf(Job job, string machineId, bool withGuests = true)
     {
         var jobs = JobsOn(machineId);
-        var sharers = DataUsers.Around(job).Where(other => other.MachineId == machineId && !DataView.AreApart(job, other.Job))
+        var sharers = SharersOf(job).Where(other => other.MachineId == machineId && !DataView.AreApart(job, other.Job))
             .Where(other => withGuests || other.Job.Requirements.IsSticky);
         var tied = PartnersOf(job).Concat(sharers.Select(other => other.Job)).Select(other => other.Name);
         return jobs.InOrder(job.Requirements.Peers.Concat(tied)).Concat(jobs.FollowersOf(job.Name));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -23,13 +24,14 @@ public sealed partial class Board
     private readonly Dictionary<string, string?> _moved = new(StringComparer.Ordinal);
 
     private ImmutableSortedDictionary<string, Job> _jobs;
+    private DataCatalog _data;
 
     // By service. Counted on first use, because most boards place no unit.
     private Dictionary<string, Spread>? _spreads;
 
     public Board(ClusterState state)
     {
-        (Machines, _jobs) = (state.Machines, state.Jobs);
+        (Machines, _jobs, _data) = (state.Machines, state.Jobs, state.Data);
         foreach (var job in state.Jobs.Values)
         {
             if (job.IsGlobal && job.TargetState != TargetState.Inactive)

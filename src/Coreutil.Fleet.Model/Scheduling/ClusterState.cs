@@ -56,18 +56,24 @@ public sealed record ClusterState(
     /// <summary>Names absent machines in messages.</summary>
     public ImmutableSortedDictionary<string, KnownHost> Hosts { get; init; } = RegistrySnapshot.Empty.Hosts;
 
-    /// <summary>The deployment that is under way, or null.</summary>
-    public Deployment? Deployment { get; init; }
+    /// <inheritdoc cref="RegistrySnapshot.OpenDeployments"/>
+    public ImmutableArray<Deployment> Deployments { get; init; } = [];
+
+    /// <summary>The steps of all those deployments. No unit has steps in two of them.</summary>
+    public IEnumerable<DeployStep> DeploySteps => Deployments.SelectMany(deployment => deployment.Plan.Steps);
+
+    public ImmutableSortedDictionary<string, Ticket> Tickets { get; init; } = RegistrySnapshot.Empty.Tickets;
 
     /// <summary>The only machine for the old and the new unit of each rename under way.</summary>
     public ImmutableDictionary<string, string> Handovers { get; init; } = ImmutableDictionary<string, string>.Empty;
 
     public static ClusterState Of(RegistrySnapshot snapshot, IEnumerable<string> late)
     {
-        var deployment = snapshot.Deployments.Values.LastOrDefault() is { Progress.IsOver: false } last ? last : null;
+        ImmutableArray<Deployment> deployments = [.. snapshot.OpenDeployments];
+        var steps = deployments.SelectMany(deployment => deployment.Plan.Steps);
         bool hasOperations = snapshot.Layout.HasOperations();
         var restarts = snapshot.Restarts.Values.Where(restart => restart.Stage == RestartStage.Proposed || restart.IsUnderWay);
-        return new(snapshot.Machines, KeepSticky(snapshot.Jobs, deployment))
+        return new(snapshot.Machines, KeepSticky(snapshot.Jobs, steps))
         {
             Late = [.. late],
             States = snapshot.StatesByUnit,
@@ -84,8 +90,9 @@ public sealed record ClusterState(
             Preparations = snapshot.Preparations,
             Move = hasOperations ? snapshot.Move : null,
             Restarts = hasOperations ? [.. restarts] : [],
-            Deployment = deployment,
-            Handovers = HandoversOf(deployment?.Plan.Steps ?? []),
+            Deployments = deployments,
+            Tickets = snapshot.Tickets,
+            Handovers = HandoversOf(steps),
         };
     }
 
@@ -99,6 +106,11 @@ public sealed record ClusterState(
 
     /// <summary>True if a fleetd works on the machine, so that it follows orders and its states are current.</summary>
     public bool HasAgent(string machineId) => Machines.GetValueOrDefault(machineId) is { LeavesWith: null };
+
+    public bool TakesUnits(string machineId) => HasAgent(machineId) && !Drains.ContainsKey(machineId);
+
+    /// <summary>Returns the deployment under way that has a step for the unit, or null.</summary>
+    public Deployment? DeploymentOf(string unit) => Deployments.FirstOrDefault(one => one.Plan.Steps.Any(step => step.Unit == unit));
 
     /// <summary>Returns the restore or move that keeps the unit unloaded on the machine, or null.</summary>
     public DataRun? FindHold(Job job, string machineId) =>
@@ -196,9 +208,10 @@ public sealed record ClusterState(
     }
 
     /// <summary>A restore must find a sticky unit on the machine that has its data, even if the new file is not sticky.</summary>
-    private static ImmutableSortedDictionary<string, Job> KeepSticky(ImmutableSortedDictionary<string, Job> jobs, Deployment? deployment)
+    private static ImmutableSortedDictionary<string, Job> KeepSticky(
+        ImmutableSortedDictionary<string, Job> jobs, IEnumerable<DeployStep> steps)
     {
-        foreach (var step in deployment?.Plan.Steps ?? [])
+        foreach (var step in steps)
         {
             if (step.WasSticky && jobs.TryGetValue(step.Unit, out var job))
             {

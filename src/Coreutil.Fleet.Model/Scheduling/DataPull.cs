@@ -105,9 +105,9 @@ public sealed class DataPull
         return null;
     }
 
-    /// <summary>For a job that no machine fits: continues a sentence that begins with its name, or is null if data is no reason.</summary>
+    /// <summary>For a job that no machine fits. Returns null if data is no reason.</summary>
     /// <param name="findObstacle">Returns why a machine cannot take the job.</param>
-    public string? ExplainWait(Func<string, string?> findObstacle)
+    public DataWait? ExplainWait(Func<string, string?> findObstacle)
     {
         foreach (var (user, view) in _binding.Where(bond => bond.View is { IsStrict: true, IsKept: true }))
         {
@@ -115,7 +115,8 @@ public sealed class DataPull
             if ((openChoice ?? findObstacle(view.Homes[0])) is { } obstacle)
             {
                 string whose = user.Name == _job.Name ? "" : $"stays with {user.Name}, which ";
-                return whose + DataTexts.Waits(user, view, obstacle, _state);
+                var wait = DataTexts.Waits(user, view, obstacle, _state);
+                return wait with { Cause = whose + wait.Cause };
             }
         }
 
@@ -172,7 +173,7 @@ public sealed class DataPull
             _binding.AddRange(views.Where(view => view.Uses.Length > 0).Select(view => (member, view)));
         }
 
-        var byApartness = board.DataUsers.Around(member).ToLookup(other => DataView.AreApart(member, other.Job));
+        var byApartness = board.SharersOf(member).ToLookup(other => DataView.AreApart(member, other.Job));
         var taken = byApartness[true].Where(IsOwner).Select(other => other.MachineId).Concat(views.SelectMany(view => view.Foreign));
         var own = views.SelectMany(view => view.Uses).Where(use => use.Unit == member.Name && use.Standing != DataStanding.Older);
         var foreign = taken.Except(own.Select(use => use.Machine));
@@ -183,17 +184,27 @@ public sealed class DataPull
         string[] wishes =
         [
             .. served.Select(other => other.MachineId).OrderByDescending(id => own.Any(use => use.Machine == id)),
+            .. views.Where(view => !view.IsStrict).Select(view => view.Brought).OfType<string>(),
             .. homes.OrderByDescending(home => home.Value).Select(home => home.Key),
             .. views.SelectMany(view => view.Unchosen).Select(use => use.Machine),
             .. homes.Select(home => FormerDisk.MachineOf(home.Key)),
             .. FindByName(member),
             .. byApartness[false].Select(other => other.MachineId),
+            .. own.Any() ? [] : FindDatabases(member, board),
         ];
         _wishes.AddRange(wishes.Except(foreign));
         _foreign.UnionWith(foreign);
 
         static bool IsOwner(PlacedJob other) => DataView.RoleOf(other.Job) == DataRole.Owner;
     }
+
+    /// <summary>A site with files and a database is down while either machine is, so new files go beside the database.</summary>
+    private IEnumerable<string> FindDatabases(Job site, Board board) =>
+        from connection in site.Application.Connections
+        where site.Requirements.IsSticky && site.Name == site.Service && !site.Application.Routes.IsEmpty
+        let database = _state.Jobs.GetValueOrDefault($"{connection.Service}.service")
+        where database is { Requirements.IsSticky: true } && database.App == site.App && board.MachineOf(database) is not null
+        select board.MachineOf(database);
 
     /// <summary>0.4.0 kept only the unit's name for a container that mounts paths.</summary>
     private string[] FindByName(Job member) =>

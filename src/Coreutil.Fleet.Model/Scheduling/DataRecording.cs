@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -34,6 +35,20 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         foreach (var record in State.Data.Records.Where(record => record.Uses.Any(use => OnItsDisk(use) != use)))
         {
             Set(record.Place, record.Uses);
+        }
+    }
+
+    /// <summary>Takes note of the new copies in which their machines have found files.</summary>
+    public void FollowFoundFiles()
+    {
+        foreach (var (machineId, note) in State.SupplyNotes.Values.SelectMany(notes => notes))
+        {
+            if (note.Found is { } copy && State.Data.Find(DataPlace.Parse(copy.Data)) is { } record)
+            {
+                Set(record.Place, record.Uses.Select(use => IsAsked(use) ? use with { IsFirst = false, HadFiles = true } : use));
+            }
+
+            bool IsAsked(DataUse use) => use.IsFirst && use.Machine == machineId && use.Stamp == note.Found?.Stamp;
         }
     }
 
@@ -84,6 +99,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         {
             string? machineId = job is not null && DataView.PlacesOf(job).Contains(record.Place) ? job.TargetMachine : null;
             var uses = record.Uses.Select(use => IsOver(use) ? use with { IsPlaced = false, Time = now } : use).ToList();
+            uses.RemoveAll(use => use.Unit == unit && use.IsSpread && !(use.IsPlaced && new DataView(job!, record.Place, State).IsSpread));
 
             // Each 'fleetctl run' has a new name, so the record would otherwise grow without end.
             var spent = uses.FindAll(use => job is null && use.Unit == unit && use.Role != DataRole.Owner);
@@ -101,17 +117,24 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         var role = DataView.RoleOf(job, place);
         var use = new DataUse(
             machineId, job.Name, DataStanding.Current, role, now, IsPlaced: true, job.Requirements.IsStrict, job.App, FindPeers(job));
+        bool keepsName = place.Kind == DataKind.Volume && job.App is { } app && !place.Name.StartsWith($"{app}-", StringComparison.Ordinal);
+        var view = new DataView(job, place, State);
         var uses = UsesOf(place);
         var earlier = uses.FirstOrDefault(one => one.Unit == job.Name && one.Machine == machineId);
+        if (view.IsSpread && earlier is not { IsSpread: true })
+        {
+            Set(place, [.. uses.Where(one => one.Unit != job.Name), use with { IsSpread = true }]);
+            return;
+        }
+
         if (earlier is { IsPlaced: true })
         {
             // The removal of an application takes the template's owner away before the instances.
             var updated = earlier with { Role = role, IsStrict = use.IsStrict, App = job.App ?? earlier.App, Peers = use.Peers };
-            Set(place, uses.Replace(earlier, updated));
+            Set(place, uses.Replace(earlier, updated with { KeepsName = keepsName || earlier.KeepsName }));
             return;
         }
 
-        var view = new DataView(job, place, State);
         if (role == DataRole.Guest && place.Kind != DataKind.Volume && view.Uses.Length == 0)
         {
             return;
@@ -121,7 +144,17 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         bool isFound = role == DataRole.Owner && !_before.Overlapping(place).Any() && State.StateOf(job, machineId) is not null;
         var standing = isFound ? DataStanding.Current : view.StandingOn(machineId);
         long stamp = State.Data.Find(place)?.StampOn(machineId) ?? now.ToUnixTimeMilliseconds();
-        use = use with { Standing = standing, HasReturned = earlier is { IsUnchosen: true }, Stamp = stamp };
+        bool canLook = State.Machines.GetValueOrDefault(machineId)?.Revision >= Revisions.Release06;
+        DataUse[] there = [.. uses.Where(other => other.Machine == machineId)];
+        use = use with
+        {
+            Standing = standing,
+            HasReturned = earlier is { IsUnchosen: true },
+            Stamp = stamp,
+            IsFirst = standing == DataStanding.BegunEmpty && there is [] && canLook && State.StateOf(job, machineId) is null,
+            HadFiles = there.Any(other => other is { IsUnchosen: true, HadFiles: true }),
+            KeepsName = keepsName,
+        };
         var others = uses.Where(other => other != earlier && !IsPredecessor(other, use));
         Set(place, [.. others.Select(other => IsLeft(other) ? other with { Standing = DataStanding.Older } : other), use]);
 

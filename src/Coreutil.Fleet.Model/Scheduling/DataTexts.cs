@@ -1,7 +1,16 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
+
+/// <summary>Why a unit does not start without its data.</summary>
+/// <param name="Cause">Continues a sentence that begins with the unit's name.</param>
+/// <param name="Keeper">The unit for which a user can choose or restore that data.</param>
+public sealed record DataWait(string Cause, string Keeper)
+{
+    public override string ToString() => Cause;
+}
 
 /// <summary>What commands, <c>why</c> and <c>status</c> say about data. A warning or a wait continues the name of its unit.</summary>
 public static class DataTexts
@@ -24,28 +33,30 @@ public static class DataTexts
 
     public static string Where(DataView view, ClusterState state) => $"its data {view.Place} is on {Label(view.Homes[0], state)}";
 
-    public static string Waits(Job job, DataView view, string obstacle, ClusterState state)
+    public static string Use(string unit, string machineId) => Hint.Of("data use", unit, ShortId(machineId));
+
+    public static string ShortId(string machineId) => machineId[..Math.Min(machineId.Length, ShortIdLength)];
+
+    public static DataWait Waits(Job job, DataView view, string obstacle, ClusterState state) =>
+        new($"waits for its data {view.Place} on {Label(view.Homes[0], state)}: {obstacle}", KeeperOf(view, job));
+
+    /// <summary>Returns null unless a move or restore has taken the job off the machine that its file names.</summary>
+    public static string? FindStalePin(Job job)
     {
-        string wait = $"waits for its data {view.Place} on {Label(view.Homes[0], state)}: {obstacle}";
-        string unit = KeeperOf(view, job);
-        if (!job.Requirements.IsStrict && !view.Uses.Any(use => use.IsStrict))
+        if (job.Requirements is not { MovedTo: { } machineId } own || job.TargetMachine != machineId)
         {
-            wait += $"; it starts empty or on an older copy if you unload {unit}";
+            return null;
         }
 
-        string choice = $"choose a copy with 'fleetctl data use {unit} MACHINE'";
-        choice = job.Application.Backup is null ? choice : $"get its backup with 'fleetctl data restore {job.Name}', {choice}";
-        return view.Unchosen.Length > 0
-            ? $"{wait}; {choice}"
-            : $"{wait}; let that machine take it, {choice}, or start empty with 'fleetctl data use --empty {unit}'";
+        return $"has left MachineID={own.MachineId} together with its data: write MachineID={machineId}, or remove the line";
     }
 
     /// <summary>Returns null unless the job is strict, and its machine does not answer or has lost its files.</summary>
-    public static string? FindStuck(Job job, ClusterState state)
+    public static DataWait? FindStuck(Job job, ClusterState state)
     {
         if (job.TargetMachine is not { } machineId || state.Machines.ContainsKey(machineId))
         {
-            return state.NoteOf(job, job.TargetMachine) is { Vanished: not null } note ? note.Text : null;
+            return state.NoteOf(job, job.TargetMachine) is { Vanished: { } copy } note ? new(note.Text, copy.Unit) : null;
         }
 
         var view = Array.Find(DataView.Of(job, state), one => one.IsStrict && one.Homes.Contains(machineId));
@@ -55,10 +66,8 @@ public static class DataTexts
     /// <summary>A job that no machine fits at present may get one when no command is there to warn.</summary>
     public static string? FindRisk(Job job, ClusterState state)
     {
-        var view = Array.Find(DataView.Of(job, state), one => one is { IsKept: true, IsStrict: false } && !one.Homes.Any(IsOpen));
+        var view = Array.Find(DataView.Of(job, state), one => one is { IsKept: true, IsStrict: false } && !one.Homes.Any(state.TakesUnits));
         return view is null ? null : $"starts empty on any new machine that takes it, because {Where(view, state)}";
-
-        bool IsOpen(string machineId) => state.HasAgent(machineId) && !state.Drains.ContainsKey(machineId);
     }
 
     /// <summary>Returns null if the job has its data on this machine, and no second copy awaits a choice.</summary>
@@ -74,10 +83,11 @@ public static class DataTexts
         if (Array.FindAll(views, view => view.IsAwayOn(machineId)) is [var away, ..] missed)
         {
             string how = away.StandingOn(machineId) == DataStanding.BegunEmpty ? "empty" : "on an older copy";
+            how = away.Brought == machineId ? "on files that were there" : how;
             string places = string.Join(", and ", missed.Select(view => Where(view, state)));
             bool hasReturned = away.Uses.Any(use => use.Unit == job.Name && use.Machine == machineId && use.HasReturned);
             string what = hasReturned ? $"has two copies: it continues with what it began {how}" : $"{verb} {how}";
-            return $"{what} on {here}, and {places}: {AdviseAway(job, away, machineId)}";
+            return $"{what} on {here}, and {places}: {AdviseAway(job, away, machineId, state)}";
         }
 
         if (Array.Find(views, view => view.Unchosen.Length > 0) is not { Unchosen: [var second, ..] } split)
@@ -86,17 +96,22 @@ public static class DataTexts
         }
 
         return $"has two copies of {split.Place}: it uses the one on {here}, which lacks what was written on "
-            + $"{Label(second.Machine, state)}: {Choice(NameToType(job, split), machineId, second.Machine)}";
+            + $"{Label(second.Machine, state)}: {Choice(NameToType(job, split), machineId, second.Machine, state)}";
     }
 
-    private static string AdviseAway(Job job, DataView view, string machineId)
+    private static string AdviseAway(Job job, DataView view, string machineId, ClusterState state)
     {
         if (view.HasCopyOn(machineId) || DataView.RoleOf(job, view.Place) == DataRole.Owner)
         {
-            return Choice(NameToType(job, view), machineId, view.Homes[0]);
+            return Choice(NameToType(job, view), machineId, view.Homes[0], state);
         }
 
-        return job.Application.IsJob ? "repeat it when that machine can take it" : $"move it there with {Use(job.Name, view.Homes[0])}";
+        if (job.Application.IsJob || !state.TakesUnits(view.Homes[0]))
+        {
+            return $"{(job.Application.IsJob ? "repeat it" : "choose that copy")} when that machine can take it";
+        }
+
+        return $"move it there with {Use(job.Name, view.Homes[0])}";
     }
 
     private static string NameToType(Job job, DataView view) => job.Application.IsJob ? KeeperOf(view, job) : job.Name;
@@ -105,11 +120,14 @@ public static class DataTexts
     private static string KeeperOf(DataView view, Job job) =>
         view.Uses.Where(use => use.Unit.Length > 0).MaxBy(use => (use.Role, use.Unit == job.Name))?.Unit ?? job.Name;
 
-    private static string Choice(string unit, string here, string other) => FormerDisk.Is(other)
-        ? $"restore the files if they are missing, and keep this copy with {Use(unit, here)}"
-        : $"keep this copy with {Use(unit, here)}, or take the other with {Use(unit, other)}";
+    private static string Choice(string unit, string here, string other, ClusterState state)
+    {
+        if (FormerDisk.Is(other))
+        {
+            return $"restore the files if they are missing, and keep this copy with {Use(unit, here)}";
+        }
 
-    private static string Use(string unit, string machineId) => $"'fleetctl data use {unit} {ShortId(machineId)}'";
-
-    private static string ShortId(string machineId) => machineId[..Math.Min(machineId.Length, ShortIdLength)];
+        string take = state.TakesUnits(other) ? $"with {Use(unit, other)}" : "when its machine takes units again";
+        return $"keep this copy with {Use(unit, here)}, or take the other {take}";
+    }
 }

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;
@@ -14,10 +15,14 @@ public sealed class DataView
     public DataView(Job job, DataPlace place, ClusterState state)
     {
         Place = place;
-        _allUses = [.. state.Data.Overlapping(place).SelectMany(record => record.Uses)];
+        DataUse[] around = [.. state.Data.Overlapping(place).SelectMany(record => record.Uses).Where(use => !use.IsSpread)];
+        var same = (state.Data.Find(place)?.Uses ?? []).RemoveAll(use => use.IsSpread);
+        bool isOnlyNested = around.Any(use => use.Role != DataRole.Guest) && same.All(use => use.Role == DataRole.Guest);
+        IsSpread = isOnlyNested && Spreading.Spreads(job, state.Jobs, state.Data);
+        _allUses = IsSpread ? [] : around;
 
         // A backup of a whole tree must not draw the users of its other directories.
-        DataUse[] relevant = _allUses.Any(use => use.Role != DataRole.Guest) ? _allUses : [.. state.Data.Find(place)?.Uses ?? []];
+        DataUse[] relevant = IsSpread || around.Any(use => use.Role != DataRole.Guest) ? _allUses : [.. same];
         var byApartness = relevant.ToLookup(use => AreApart(job, use.Unit, state));
         var otherOwners = byApartness[true].Where(use => use is { Role: DataRole.Owner, Standing: not DataStanding.Older });
         Foreign = otherOwners.Select(use => use.Machine).ToHashSet();
@@ -43,6 +48,13 @@ public sealed class DataView
     }
 
     public DataPlace Place { get; }
+
+    /// <summary>The copies around this directory do not concern the unit, because of <see cref="Spreading"/>.</summary>
+    public bool IsSpread { get; }
+
+    /// <summary>The machine where the service has run last, if somebody had put files there and no user has chosen a copy since.</summary>
+    public string? Brought =>
+        Uses.LastOrDefault(use => use.Role == DataRole.Owner) is { IsUnchosen: true, HadFiles: true } last ? last.Machine : null;
 
     /// <summary>The uses by this unit, and by those that share its data.</summary>
     public DataUse[] Uses { get; }
@@ -142,8 +154,10 @@ public sealed class DataView
     private static bool AreApart(Job job, string user, ClusterState state)
     {
         var other = state.Jobs.GetValueOrDefault(user);
-        bool isGone = other is null || (other.TargetState == TargetState.Inactive && state.Deployment is not null);
+        bool isGone = other is null || (other.TargetState == TargetState.Inactive && state.DeploySteps.Any(Renames));
         return isGone ? AreSiblings(job.Name, user) : AreApart(job, other!);
+
+        bool Renames(DeployStep step) => step.Renames?.Unit == user;
     }
 
     public static bool NeedDifferentMachines(XFleetRequirements one, XFleetRequirements other)

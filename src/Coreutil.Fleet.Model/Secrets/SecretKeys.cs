@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Secrets;
 
@@ -32,7 +33,7 @@ public sealed class SecretKeys(SecretKey first, SharedKeys? shared = null)
     public async Task<string> ExplainAsync(SecretVersion version, SealedSecret stored, CancellationToken cancel) =>
         await FindAsync(stored.Key, cancel) is null
             ? $"has a key that this machine lacks; {Advice}"
-            : $"is damaged: set it again with 'fleetctl secret set {version.Name}'";
+            : $"is damaged: set it again with {Hint.Of("secret set", version.Name)}";
 
     private async Task<SecretKey?> FindAsync(string? keyId, CancellationToken cancel)
     {

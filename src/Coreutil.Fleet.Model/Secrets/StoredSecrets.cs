@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Secrets;
@@ -16,7 +17,7 @@ public sealed class StoredSecrets(SecretKeys? keys, IApplicationRegistry registr
         }
 
         var stored = await registry.ReadSecretAsync(version, cancel)
-            ?? throw new InvalidDataException($"the secret {name} is not in the registry: set it again with 'fleetctl secret set {name}'");
+            ?? throw new InvalidDataException($"the secret {name} is not in the registry: set it again with {Hint.Of("secret set", name)}");
         return await keys.OpenAsync(version, stored, cancel)
             ?? throw new InvalidDataException($"the secret {name} {await keys.ExplainAsync(version, stored, cancel)}");
     }

@@ -23,7 +23,7 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
         var current = SumsOf(
         [
             .. snapshot.Jobs.Values.SelectMany(job => job.Version.Hashes),
-            .. deployments.Where(deployment => !deployment.Progress.IsOver).SelectMany(deployment => deployment.Plan.Hashes),
+            .. snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Hashes),
             .. snapshot.Operations.Values.SelectMany(operation => operation.Request.Files).Select(file => file.Hash),
         ]);
 

@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Following;
 
 namespace Coreutil.Fleetctl.Apps;
 
@@ -11,7 +12,7 @@ public static class AdmissionCheck
     /// <exception cref="FleetApiException">The command is refused.</exception>
     public static async Task AskAsync(IFleetApi api, AppletContext context, AdmissionRequest request, CancellationToken cancel)
     {
-        var verdict = await api.JudgeAsync(request, cancel);
+        var verdict = await new WaitingLine(api, context).JudgeAsync(request, cancel);
         if (verdict.Refusal is { } refusal)
         {
             throw new FleetApiException(refusal);

@@ -70,7 +70,9 @@ public sealed class AppNames
         string[] adopted = isAdopting ? [.. services, .. returning] : [];
         var users = units.SelectMany(VolumesOf, (unit, volume) => (unit.Name, volume))
             .ToLookup(use => use.volume, use => Instance.ServiceOf(use.Name));
-        string[] unsettled = [.. users.Select(group => group.Key).Where(volume => !keptNames.Contains(names.InEngine(volume)))];
+        var volumes = users.Select(group => group.Key);
+        keptNames.UnionWith(volumes.Where(volume => former.HasRecordedName(volume, names.InEngine(volume), users[volume])));
+        string[] unsettled = [.. volumes.Where(volume => !keptNames.Contains(names.InEngine(volume)))];
         keptNames.UnionWith(unsettled.Where(volume => former.KeepsVolumeName(volume, names.InEngine(volume), adopted, users[volume])));
         return new AppNames(app, files, [.. owned, .. twins, .. returning]) { NamesInUse = keptNames }.Apply(units);
     }

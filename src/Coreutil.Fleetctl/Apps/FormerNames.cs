@@ -23,6 +23,16 @@ internal sealed class FormerNames(string app, DataCopy[] copies)
         return LastOf(plain) > LastOf(_uses[(app, prefixed)]);
     }
 
+    /// <summary>True if the record says that the application has this volume without the prefix.</summary>
+    /// <param name="users">The services whose files name the volume. An older fleetctl may have given them the prefix since.</param>
+    public bool HasRecordedName(string volume, string prefixed, IEnumerable<string> users)
+    {
+        var recorded = _uses.Where(group => group.Key.App == app).SelectMany(group => group).Where(use => use.User.KeepsName);
+        var own = users.SelectMany(service => _uses[(app, service)].Concat(_uses[(app, $"{app}-{service}")]));
+        return LastOf(recorded.Where(use => use.IsOf(volume))) > LastOf(own.Where(use => use.IsOf(prefixed)));
+    }
+
+    /// <summary>Decides for a volume without such a record: one that is being adopted, or was last used before 0.6.0.</summary>
     /// <param name="volume">The name in the file, which may have specifiers.</param>
     /// <param name="adopted">The services that the deployment adopts.</param>
     /// <param name="users">The services whose files name the volume.</param>

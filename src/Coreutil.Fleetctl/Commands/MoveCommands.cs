@@ -3,6 +3,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Operations;
@@ -78,6 +79,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
             var report = await api.Operations.PlanMovesAsync(ids, int.MaxValue, limits.MaxUnavailable, cancel);
             report = report with { Stays = report.Stays.RemoveAll(stay => moved.Contains(stay.Unit)) };
             await TellPlanAsync(report);
+            await AdmissionCheck.WarnAsync(context, withData ? null : report.Warnings);
             await TellStaysAsync(report.Stays.Select(stay => OperationStep.Skip(stay.Unit, stay.Reason)));
             return MoveStatus.WhyNotEmpty(report) is { } left ? throw new FleetApiException(left.Text) : ExitCode.Success;
         }

@@ -3,6 +3,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
@@ -170,7 +171,7 @@ internal static class ReverseCommand
             return true;
         }
 
-        string advice = $"'fleetctl unload {name}' ends it";
+        string advice = $"{Hint.Of("unload", name)} ends it";
         await context.Error.WriteLineAsync($"Unit {name} still runs, because another unit has started it: {advice}");
         return false;
     }

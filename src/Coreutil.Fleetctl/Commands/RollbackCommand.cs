@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
@@ -19,15 +20,18 @@ internal static class RollbackCommand
     {
         var which = new Argument<string[]>("[NUMBER|UNIT]") { Arity = ArgumentArity.ZeroOrMore };
         var options = new DeployOptions();
-        var command = new Command("rollback", "Abort or undo a deployment, by default the last one") { which };
+        var abort = new Option<bool>("--abort") { Description = "Only abort a running deployment, and never undo one that is done" };
+        var command = new Command("rollback", "Abort or undo a deployment, by default the last one") { which, abort };
         options.AddTo(command);
         var release = new ReleaseOptions(command, "the units that the deployment has created");
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RunAsync(api, session.Context, parsed.GetRequiredValue(which), release.Apply(options.Read(parsed), parsed), cancel),
+            api => RunAsync(api, session.Context, parsed.GetRequiredValue(which), RequestOf(parsed), parsed.GetValue(abort), cancel),
             message => $"Error rolling back: {message}",
             cancel));
         return command;
+
+        DeployRequest RequestOf(ParseResult parsed) => release.Apply(options.Read(parsed), parsed);
     }
 
     /// <summary>Returns the units of a deployment that a word selects: its number, a unit, a template with or without "@", or a pattern.</summary>
@@ -42,7 +46,8 @@ internal static class RollbackCommand
         return [.. FileChange.Of(deployment.Plan).Where(change => isWhole || UnitPatterns.Means(word!, change.Unit, app))];
     }
 
-    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] words, DeployRequest request, CancellationToken cancel)
+    private static async Task<int> RunAsync(
+        IFleetApi api, AppletContext context, string[] words, DeployRequest request, bool onlyAborts, CancellationToken cancel)
     {
         if (words.Length > 1)
         {
@@ -67,6 +72,14 @@ internal static class RollbackCommand
         {
             await context.Out.WriteLineAsync($"Nothing to do: deployment {deployment.Number} has restored the old version. To undo an earlier one, give its number.");
             return ExitCode.Success;
+        }
+
+        if (onlyAborts)
+        {
+            throw new FleetApiException($"{deployment.Title} has ended, so nothing was aborted")
+            {
+                Advice = $"{Hint.ForApp(deployment.Plan.App, "rollback", $"{deployment.Number}")} undoes it.",
+            };
         }
 
         string[]? selected = word is null ? null : [.. Select(deployment, word, request.App).Select(change => change.Unit).Distinct()];
@@ -106,6 +119,11 @@ internal static class RollbackCommand
     private static async Task<Deployment> FindAsync(IFleetApi api, string? word, string? app, CancellationToken cancel)
     {
         var all = await api.Operations.ListDeploymentsAsync(cancel);
+        if (word is null && all.LastOrDefault(one => one.Plan.App == app) is { Progress.IsOver: false } running)
+        {
+            return running;
+        }
+
         if (all.LastOrDefault(one => Select(one, word, app).Length > 0) is not { } last)
         {
             string which = (app is null ? "" : $" of {app}") + (word is null ? "" : $" for {word}");

@@ -50,7 +50,7 @@ internal static class SecretCommand
         var command = new Command("rm", "Remove secrets that no unit uses") { names };
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => RemoveAsync(api.Secrets, session.Context, parsed.GetRequiredValue(names), cancel),
+            api => RemoveAsync(api, session.Context, parsed.GetRequiredValue(names), cancel),
             message => $"Error removing the secret: {message}",
             cancel));
         return command;
@@ -97,17 +97,16 @@ internal static class SecretCommand
         }
 
         string[] failed = await DeployAsync(api, context, values, request, cancel);
+        var secrets = failed.Length == 0 ? [] : await api.Secrets.ListSecretsAsync(cancel);
         foreach (string name in values.Keys)
         {
+            bool hasValue = secrets.Any(secret => secret.Name == name && secret.Version is not null);
             await (failed.Contains(name)
-                ? context.Error.WriteLineAsync($"Secret {name} keeps its old value.")
+                ? context.Error.WriteLineAsync($"Secret {name} {(hasValue ? "keeps its old value" : "is not set")}.")
                 : context.Out.WriteLineAsync($"Secret {name} is set."));
         }
 
-        if (failed.Length > 0)
-        {
-            await SecretDeployCommand.WarnOfStaleAsync(context, await api.Secrets.ListSecretsAsync(cancel));
-        }
+        await SecretDeployCommand.WarnOfStaleAsync(context, secrets);
 
         return failed.Length == 0 ? ExitCode.Success : ExitCode.Failure;
     }
@@ -159,14 +158,16 @@ internal static class SecretCommand
         var run = new DeployRun(api, context) { IsQuietIfIdle = true };
         if (await OperationFollower.IsOfferedAsync(api, cancel))
         {
-            var deployment = await api.Secrets.SetSecretsAsync(new(values, request.Pace, request.IsSurge), cancel);
+            var change = new SecretsRequest(values, request.Pace, request.IsSurge);
+            var deployment = await new WaitingLine(api, context).SendAsync(() => api.Secrets.SetSecretsAsync(change, cancel), cancel);
             bool isDone = await run.ShowAsync(deployment, request, cancel) == ExitCode.Success;
             if (deployment.Plan.Steps.IsEmpty && deployment.Plan.AllSecrets.Any(secret => secret.From != secret.To))
             {
                 await context.Error.WriteLineAsync("Note: no unit changes, so this is no deployment that 'fleetctl rollback' could undo.");
             }
 
-            return isDone ? [] : [.. deployment.Plan.AllSecrets.Select(secret => secret.To.Name)];
+            var planned = deployment.Plan.AllSecrets.Select(secret => secret.To).Concat(deployment.Plan.NewSecrets ?? []);
+            return isDone ? [] : [.. planned.Select(secret => secret.Name)];
         }
 
         if (values.ToArray() is not [var (name, value)])
@@ -231,7 +232,7 @@ internal static class SecretCommand
         return await ListCommand.PrintAsync(context, request, columns, secrets, cancel, values);
     }
 
-    private static async Task<int> RemoveAsync(ISecretsApi secrets, AppletContext context, string[] names, CancellationToken cancel)
+    private static async Task<int> RemoveAsync(IFleetApi api, AppletContext context, string[] names, CancellationToken cancel)
     {
         if (names.Length == 0)
         {
@@ -241,7 +242,7 @@ internal static class SecretCommand
 
         foreach (string name in names)
         {
-            await secrets.RemoveSecretAsync(name, cancel);
+            await new WaitingLine(api, context).SendAsync(() => api.Secrets.RemoveSecretAsync(name, cancel), cancel);
             await context.Out.WriteLineAsync($"Removed secret {name}");
         }
 

@@ -68,7 +68,7 @@ internal static class StatusCommand
             if (unit is null || machines.IsEmpty || (!UnitWaiter.IsGlobal(unit) && unit.CurrentState is null or "inactive"))
             {
                 string why = unit is null ? "does not exist" : "does not appear to be loaded";
-                await context.Error.WriteLineAsync($"Unit {name} {why}.{WhyCommand.Hint(unit)}".AsMemory(), cancel);
+                await context.Error.WriteLineAsync($"Unit {name} {why}.{WhyCommand.Pointer(unit)}".AsMemory(), cancel);
                 return ExitCode.Failure;
             }
 

@@ -165,7 +165,8 @@ internal sealed partial class StatusOverview(AppOption app)
         machine.State is MachineRow.Lost or MachineRow.Away ? ListCommand.TimeText(machine.LastSeen) : "now";
 
     /// <summary>The reason of a pending unit has a part for each machine. One part is enough here.</summary>
-    private static string DetailOf(UnitRow unit) => unit.State == UnitRow.Pending ? $"{unit.Detail.Split("; ")[0]}; see 'fleetctl why'" : unit.Detail;
+    private static string DetailOf(UnitRow unit) =>
+        unit.State == UnitRow.Pending ? $"{unit.Cause ?? unit.Detail.Split("; ")[0]}; see 'fleetctl why'" : unit.Detail;
 
     private static string Table(string[] heading, string[][] rows, Terminal? terminal)
     {

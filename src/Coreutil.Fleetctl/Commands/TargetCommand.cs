@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Operations;
@@ -68,7 +69,7 @@ internal static class TargetCommand
         {
             if (app.Read(parsed) is { } name && parsed.GetValue(isReplacing))
             {
-                throw new FleetApiException($"--replace does not work with --app: use 'fleetctl deploy --app {name}'");
+                throw new FleetApiException($"--replace does not work with --app: use {Hint.Of("deploy --app", name)}");
             }
 
             string[] words = parsed.GetRequiredValue(units);
@@ -213,7 +214,7 @@ internal static class TargetCommand
 
         string what = ended.Activity == Activity.Failed ? "failed" : "ended";
         await context.Error.WriteLineAsync(
-            $"Unit {name} was started before and has {what} on {await waiter.NameMachineAsync(ended.MachineId, cancel)}: 'fleetctl restart {name}' starts it again".AsMemory(), cancel);
+            $"Unit {name} was started before and has {what} on {await waiter.NameMachineAsync(ended.MachineId, cancel)}: {Hint.Of("restart", name)} starts it again".AsMemory(), cancel);
         return false;
     }
 

@@ -3,6 +3,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleetctl.Selection;
@@ -54,7 +55,7 @@ internal static class WhyCommand
             {
                 var state = (await api.FindStatesAsync(name, cancel)).FirstOrDefault(state => state.MachineId == report.MachineId);
                 string there = state is { Activity: not Activity.Active, TroubleCode: null or TroubleCode.WaitsForRetry }
-                    ? $"\nThere it is {state.ActiveState} ({state.SubState}): see 'fleetctl journal {name}'."
+                    ? $"\nThere it is {state.ActiveState} ({state.SubState}): see {Hint.Of("journal", name)}."
                     : "";
                 string text = Write(report with { Summary = report.Summary + there }, machines, context.OutTerminal);
                 await context.Out.WritePaintedAsync(text, cancel);
@@ -70,7 +71,7 @@ internal static class WhyCommand
     }
 
     /// <summary>Returns a hint for a unit that should run but has no machine.</summary>
-    public static string Hint(UnitEntry? unit) => unit is null or { DesiredState: "inactive" } ? "" : $" See 'fleetctl why {unit.Name}'.";
+    public static string Pointer(UnitEntry? unit) => unit is null or { DesiredState: "inactive" } ? "" : $" See {Hint.Of("why", unit.Name)}.";
 
     private static string Write(PlacementReport report, IReadOnlyCollection<MachineEntry> machines, Terminal? terminal)
     {

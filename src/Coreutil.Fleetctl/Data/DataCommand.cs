@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
@@ -52,7 +53,8 @@ internal static class DataCommand
             string unit = await names.FindUnitAsync(given[0], cancel);
             string? machineId = given is [_, var machine] ? names.FindMachine(machine) : null;
             var before = await api.FindStatesAsync(unit, cancel);
-            var made = await api.Data.UseDataAsync(new(unit, machineId, IsEmpty: machineId is null, parsed.GetValue(isForced)), cancel);
+            var choice = new DataChoice(unit, machineId, IsEmpty: machineId is null, parsed.GetValue(isForced));
+            var made = await new WaitingLine(api, session.Context).SendAsync(() => api.Data.UseDataAsync(choice, cancel), cancel);
             string result = machineId is null ? "begins anew" : $"uses the copy on {names.Legend(machineId, isFull: false)}";
             await session.Context.Out.WriteLineAsync($"{unit} {result}. No file was deleted.");
             foreach (string warning in made.Warnings)
@@ -106,7 +108,7 @@ internal static class DataCommand
             return true;
         }
 
-        await new OperationWatch(context, $"The choice is recorded: see 'fleetctl why {name}'.").UntilAsync(
+        await new OperationWatch(context, $"The choice is recorded: see {Hint.Of("why", name)}.").UntilAsync(
             limit => api.Data.ListDataAsync(withSizes: false, limit),
             copies => copies.Any(IsStillUsed) ? $"no engine has taken {name} from its old copy" : null,
             _engineTimeout,

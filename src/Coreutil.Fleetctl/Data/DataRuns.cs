@@ -4,6 +4,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Sessions;
@@ -39,13 +40,13 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
             await new FleetdRevision(api).RequireAsync(Revisions.Release06, "this option", cancel);
         }
 
-        var run = await BeginAsync(request);
+        var run = await new WaitingLine(api, context).SendAsync(() => api.Data.BeginDataRunAsync(request, cancel), cancel);
         if (run.Steps.Length == 0 && request.MachineId is not null)
         {
             await context.Out.WriteLineAsync($"The data of {request.Unit} is on {Legend(run.To)} already.");
         }
 
-        var watch = new OperationWatch(context, $"It continues in the cluster until 'fleetctl data abort {request.Unit}'.");
+        var watch = new OperationWatch(context, $"It continues in the cluster until {Hint.Of("data abort", request.Unit)}.");
         for (int told = 0; told < run.Done || !run.IsOver;)
         {
             if (told < run.Done)
@@ -68,24 +69,6 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
     {
         var run = await api.Data.AbortDataRunAsync(unit, cancel);
         await context.Out.WriteLineAsync($"Aborted {run.Title}. {DescribeFailure(run)}".TrimEnd());
-    }
-
-    private async Task<DataRun> BeginAsync(DataRequest request)
-    {
-        for (var pause = new PollPause(context.Time); ; await pause.TakeAsync(cancel))
-        {
-            try
-            {
-                return await api.Data.BeginDataRunAsync(request, cancel);
-            }
-            catch (FleetApiException busy) when (busy.IsBusy && pause.Waited < _stepTimeout)
-            {
-                if (_warned.Add(busy.Message))
-                {
-                    await context.Error.WriteLineAsync($"Waiting: {busy.Message}");
-                }
-            }
-        }
     }
 
     private async Task<DataRun> AwaitProgressAsync(DataRun seen, OperationWatch watch)
@@ -169,7 +152,7 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
 
         if (run.HasReached(DataAction.Switch))
         {
-            return $"The new copy on {Legend(run.To)} is the current one, and stays so: see 'fleetctl why {run.Request.Unit}'.";
+            return $"The new copy on {Legend(run.To)} is the current one, and stays so: see {Hint.Of("why", run.Request.Unit)}.";
         }
 
         if (run.Request.Options.IsInPlace && run.HasReached(DataAction.Download))

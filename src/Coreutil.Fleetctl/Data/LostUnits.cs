@@ -3,6 +3,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleetctl.Sessions;
@@ -94,7 +95,7 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
         foreach (var job in rest.Where(one => one.IsLost && one.Job.Application.Backup is null).Select(one => one.Job))
         {
             // A follower must give up its data first, but can start only after its peer.
-            string command = $"fleetctl data use --empty {(job.Requirements.Peers.IsEmpty ? "" : "--no-block ")}{job.Name}";
+            string command = Hint.Line("data use --empty", job.Requirements.Peers.IsEmpty ? null : "--no-block", job.Name);
             await context.Out.WriteLineAsync($"{job.Name} has no backups, and so no snapshot. To start it without its data: {command}");
         }
 
@@ -102,7 +103,7 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
         {
             await context.Error.WriteLineAsync(
                 $"{Legend(units.Key)} has the data of {string.Join(", ", units)}, and may come back. "
-                + $"If it is switched off for good: fleetctl data restore --lost --force {units.Key}");
+                + $"If it is switched off for good: {Hint.Line("data restore --lost --force", units.Key)}");
         }
     }
 

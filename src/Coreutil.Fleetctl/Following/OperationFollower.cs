@@ -32,9 +32,11 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
         await api.ReadAvailabilityAsync(cancel) is { HasOperations: true };
 
     /// <summary>Begins an operation and follows it. If fleetctl is interrupted or gives up, it ends with its present step.</summary>
-    public async Task<OperationStatus> RunAsync(IOperationsApi operations, OperationRequest request, CancellationToken cancel)
+    public async Task<OperationStatus> RunAsync(IFleetApi api, OperationRequest request, CancellationToken cancel)
     {
-        string id = (await operations.BeginAsync(request with { Id = Guid.NewGuid().ToString("N") }, cancel)).Id;
+        var operations = api.Operations;
+        request = request with { Id = Guid.NewGuid().ToString("N") };
+        string id = (await new WaitingLine(api, context).SendAsync(() => operations.BeginAsync(request, cancel), cancel)).Id;
         try
         {
             return await FollowAsync(limit => operations.ReadAsync(id, limit), cancel);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Units;
 
 namespace Coreutil.Fleetctl.Following;
@@ -37,7 +38,7 @@ internal static class UnitTargets
 
             if (unit.DesiredState != state)
             {
-                await api.PutUnitAsync(name, state, null, cancel);
+                await new WaitingLine(api, context).SendAsync(() => api.PutUnitAsync(name, state, null, cancel), cancel);
             }
             else
             {
@@ -104,7 +105,7 @@ internal static class UnitTargets
         }
         catch (Exception failure) when (failure is FleetApiException or OperationCanceledException)
         {
-            await context.Error.WriteLineAsync($"Unit {name} may stay stopped: 'fleetctl start {name}' starts it");
+            await context.Error.WriteLineAsync($"Unit {name} may stay stopped: {Hint.Of("start", name)} starts it");
         }
     }
 

@@ -4,6 +4,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units;
@@ -187,12 +188,12 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     public async Task WaitForJobAsync(string name, WaitPolicy policy, CancellationToken cancel)
     {
         using var step = context.Progress?.Begin(() => $"Waiting for {name} to end");
-        string advice = $"{name} continues in the cluster: see 'fleetctl why {name}'.";
+        string advice = $"{name} continues in the cluster: see {Hint.Of("why", name)}.";
         var run = await new JobWatch(api, context, policy).WaitAsync(name, now => now.Result != RunResult.Running, advice, cancel);
         string outcome = $"Unit {name} {run.Outcome} (started {TimeText.Timestamp(run.Started)})";
         if (run.Result != RunResult.Succeeded)
         {
-            throw new UnitWaitException($"{outcome}\nSee 'fleetctl logs {name}'. 'fleetctl restart {name}' runs it again.");
+            throw new UnitWaitException($"{outcome}\nSee {Hint.Of("logs", name)}. {Hint.Of("restart", name)} runs it again.");
         }
 
         await context.Out.WriteLineAsync(outcome.AsMemory(), cancel);
@@ -248,7 +249,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         var notices = isStrict ? await _turns.RunAsync(() => api.Data.ListDataNoticesAsync(cancel)) : [];
         if (notices.Any(notice => notice.Unit == name && notice.IsWaiting))
         {
-            throw new UnitWaitException($"{name} lacks its data: see 'fleetctl why {name}'");
+            throw new UnitWaitException($"{name} lacks its data: see {Hint.Of("why", name)}");
         }
     }
 
@@ -301,6 +302,6 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
             }
         }
 
-        return text.Append($"\nSee 'fleetctl status {name}' and 'fleetctl journal {name}'.").ToString();
+        return text.Append($"\nSee {Hint.Of("status", name)} and {Hint.Of("journal", name)}.").ToString();
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
@@ -71,7 +72,7 @@ internal sealed class UnitLocator(IFleetApi api, string word, string? machine, A
         var services = meant.RemoveAll(unit => UnitName.Template(unit) is { } template && meant.Contains(template));
         return services is [var only] ? only : throw new FleetApiException($"'{word}' means {services.Length} services of {app.Name}")
         {
-            Advice = $"Name one from 'fleetctl list-units --app {app.Name}'.",
+            Advice = $"Name one from {Hint.Of("list-units --app", app.Name)}.",
         };
     }
 

@@ -3,6 +3,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
@@ -57,7 +58,7 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         foreach (string name in names.Select(UnitName.Mangle).Except(found).Where(name => sources.Length == 0 || _names.Contains(name)))
         {
             _ = await api.FindUnitAsync(name, cancel) ?? throw new FleetApiException($"unit {name} does not exist") { Advice = "See 'fleetctl list-unit-files'." };
-            await TellAsync($"Unit {name} is {(machine.Length == 0 ? "on no machine" : $"not on machine {machine}")}. See 'fleetctl why {name}'.");
+            await TellAsync($"Unit {name} is {(machine.Length == 0 ? "on no machine" : $"not on machine {machine}")}. See {Hint.Of("why", name)}.");
             isComplete = false;
         }
 
@@ -293,7 +294,7 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
     {
         if (source.Left is not { } left)
         {
-            return $"no fleetd of coreutil can be asked there. Unless the machine is down, 'fleetctl journal {source.Unit}' can use ssh.";
+            return $"no fleetd of coreutil can be asked there. Unless the machine is down, {Hint.Of("journal", source.Unit)} can use ssh.";
         }
 
         _directory ??= MachineDirectory.Of(await api.ListMachinesAsync(cancel), await api.FindAbsencesAsync(cancel));

@@ -1,5 +1,6 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
@@ -17,7 +18,7 @@ internal sealed class InstanceRestart(IFleetApi api, AppletContext context, Stop
         var request = new RestartRequest(Guid.NewGuid().ToString("N"), machineId, limits);
         var restart = await api.Operations.RestartAsync(unit, request, cancel);
 
-        var admission = new OperationWatch(context, $"Repair the other instances, or raise --max-unavailable: see 'fleetctl why {unit}'.");
+        var admission = new OperationWatch(context, $"Repair the other instances, or raise --max-unavailable: see {Hint.Of("why", unit)}.");
         await admission.UntilAsync(AskAsync, now => WhyNotBegun(unit, now), LimitOr(limits.Timeout), cancel);
 
         var stop = new OperationWatch(context, $"{unit} starts again when it has stopped.");

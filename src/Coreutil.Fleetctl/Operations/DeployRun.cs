@@ -2,6 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
@@ -17,8 +18,6 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
 {
     /// <summary>The engine enforces the time limits. fleetctl gives up only if no engine works.</summary>
     private static readonly TimeSpan _margin = TimeSpan.FromMinutes(2);
-
-    private static readonly TimeSpan _turnPause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>True: a deployment without steps prints nothing.</summary>
     public bool IsQuietIfIdle { get; init; }
@@ -43,7 +42,8 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             await new FleetdRevision(api).RequireAsync(Revisions.Release03, "--surge", cancel);
         }
 
-        return await ShowAsync(await BeginAsync(request, cancel), request, cancel);
+        var send = Send ?? api.Operations.DeployAsync;
+        return await ShowAsync(await new WaitingLine(api, context).SendAsync(() => send(request, cancel), cancel), request, cancel);
     }
 
     /// <summary>Makes a silent dry run, so that a refusal comes before the uploads.</summary>
@@ -55,11 +55,13 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         {
             await api.Operations.DeployAsync(trial, cancel);
         }
-        catch (FleetApiException) when (request.App is not null)
+        catch (FleetApiException)
         {
-            // An application waits for its turn, and the deployment under way may bring what it lacks.
-            await WaitForTurnAsync(cancel);
-            await api.Operations.DeployAsync(trial, cancel);
+            // A deployment under way may bring what this one lacks, so only the request itself can tell.
+            if ((await api.Operations.ListDeploymentsAsync(cancel)).All(other => other.Progress.IsOver))
+            {
+                await api.Operations.DeployAsync(trial, cancel);
+            }
         }
     }
 
@@ -95,6 +97,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             await context.Out.WriteLineAsync($"{step.Renames!.Unit} stops first, and then {step.Unit} takes over its data.");
         }
 
+        foreach (var step in deployment.Plan.Steps.Where(step => step is { FromTarget: not null, Machine: null }))
+        {
+            await context.Out.WriteLineAsync($"{step.Unit} {(step.IsDemoting ? "stops, and is then only loaded" : "starts")}.");
+        }
+
         await SurgeRun.TellAsync(deployment.Plan, request.IsSurge, context);
         if (request.IsDryRun)
         {
@@ -116,7 +123,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     {
         var (number, plan, progress) = deployment;
         bool hasFailed = progress.Failure is not null;
-        string advice = $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with {RollbackOf(plan)}.";
+        string advice = $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with {deployment.AbortHint}.";
         var waits = new WaitReport(
             context, reason => TellCauseAsync(reason, limit => FailureReport.ReadAsync(api, plan, reason, limit), cancel));
         var follower = new OperationFollower(context, advice, TimeoutOf(plan))
@@ -154,38 +161,6 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         // The downloads and the extra instance each have their time before a step shows as progress.
         var ofExtra = plan is { Surge: null, StandIns: null } ? TimeSpan.Zero : plan.Pace.Timeout;
         return plan.Pace.Timeout + ofExtra + plan.LongestTimeout.GetValueOrDefault() + plan.Pace.Wait + _margin;
-    }
-
-    private static string RollbackOf(DeployPlan plan) => plan.App is null ? "'fleetctl rollback'" : $"'fleetctl rollback --app {plan.App}'";
-
-    private async Task<Deployment> BeginAsync(DeployRequest request, CancellationToken cancel)
-    {
-        var send = Send ?? api.Operations.DeployAsync;
-        while (true)
-        {
-            try
-            {
-                return await send(request, cancel);
-            }
-            catch (FleetApiException refused) when (refused.IsBusy && request.App is not null)
-            {
-                await WaitForTurnAsync(cancel);
-            }
-        }
-    }
-
-    private async Task WaitForTurnAsync(CancellationToken cancel)
-    {
-        await Task.Delay(_turnPause, context.Time, cancel);
-        if (await api.Operations.ListDeploymentsAsync(cancel) is not [.., { Progress.IsOver: false } running])
-        {
-            return;
-        }
-
-        string owner = running.Plan.App is { } app ? $" of {app}" : "";
-        await context.Error.WriteLineAsync($"Waiting for the end of deployment {running.Number}{owner}.");
-        var follower = new OperationFollower(context, "This deployment has not begun, so nothing was changed.", TimeoutOf(running.Plan));
-        await follower.FollowAsync(limit => api.Operations.ReadAsync(DeploymentStatus.IdOf(running.Number), limit), cancel);
     }
 
     private async Task TellNotesAsync(Deployment deployment, DeployRequest request)
@@ -245,11 +220,13 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
 
     private async Task TellRestoreAsync(Deployment deployment, OperationStatus end)
     {
+        string rollback = Hint.ForApp(deployment.Plan.App, "rollback");
         string logs = end.Reason?.Code == ReasonCode.NotPrepared ? "" : " 'fleetctl logs UNIT' shows the output of the new one.";
         await context.Error.WriteLineAsync(end.Phase == OperationPhase.Restored
             ? $"The old version is restored.{logs}"
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
-                + $"The units may have different versions. Remove the cause, then deploy again or run {RollbackOf(deployment.Plan)}.");
+                + $"The units may have different versions. Remove the cause, then deploy again or run {rollback}.");
+        await AdmissionCheck.WarnAsync(context, end.Warnings);
         foreach (string route in end.OpenRoutes ?? [])
         {
             await context.Error.WriteLineAsync($"WARNING: {route} is open to everyone until a deployment with its password succeeds.");

@@ -2,6 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Journals;
 using Coreutil.Units.Files;
@@ -17,7 +18,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
     private static readonly WaitPolicy _unlimited = new(Attempts: 0, IsNotWaiting: false);
 
     private string Advice =>
-        $"{name} may still be in the cluster: see 'fleetctl logs {name}', and remove it with 'fleetctl destroy {name}'.";
+        $"{name} may still be in the cluster: see {Hint.Of("logs", name)}, and remove it with {Hint.Of("destroy", name)}.";
 
     /// <summary>
     /// Returns the exit code of the job. If its result is unknown, the unit stays, so that its journal can be read later.
@@ -26,7 +27,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
     {
         try
         {
-            await api.PutUnitAsync(name, "launched", file.Options, cancel);
+            await new WaitingLine(api, context).SendAsync(() => api.PutUnitAsync(name, "launched", file.Options, cancel), cancel);
             if (await new DataWarnings(api, context).TellAsync([name], cancel) is not [])
             {
                 throw new UnitWaitException($"{name} has not run, because it cannot reach its data");

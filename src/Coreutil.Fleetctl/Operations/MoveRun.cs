@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Older;
 using Coreutil.Fleetctl.Selection;
@@ -45,7 +47,7 @@ public sealed class MoveRun(
     {
         var follower = Follow("The rebalance ends with the present move.", _ => true);
         var status = await OperationFollower.IsOfferedAsync(api, cancel)
-            ? await follower.RunAsync(api.Operations, new(OperationKind.Rebalance) { Count = most, Limits = limits }, cancel)
+            ? await follower.RunAsync(api, new(OperationKind.Rebalance) { Count = most, Limits = limits }, cancel)
             : await follower.FollowAsync(await new OlderRebalance(api, limits, most).BeginAsync(cancel), cancel);
         if (status.Reason is not { } reason)
         {
@@ -55,7 +57,7 @@ public sealed class MoveRun(
         bool hasRun = reason is { Machine: not null, Code: not ReasonCode.NotPrepared };
         throw new FleetApiException(reason.Text + _wayBack)
         {
-            Advice = hasRun ? $"'fleetctl logs --machine {reason.Machine} UNIT' shows the cause." : "Remove the cause, then try again.",
+            Advice = hasRun ? $"{Hint.Of("logs --machine", reason.Machine, "UNIT")} shows the cause." : "Remove the cause, then try again.",
         };
     }
 
@@ -63,7 +65,9 @@ public sealed class MoveRun(
 
     private async Task<StatusReader> BeginDrainAsync(string[] ids)
     {
-        var begun = await api.Operations.BeginAsync(new(OperationKind.Drain) { Machines = ids, Limits = limits }, cancel);
+        var request = new OperationRequest(OperationKind.Drain) { Machines = ids, Limits = limits };
+        var begun = await new WaitingLine(api, context).SendAsync(() => api.Operations.BeginAsync(request, cancel), cancel);
+        await AdmissionCheck.WarnAsync(context, begun.Warnings);
         return limit => api.Operations.ReadAsync(begun.Id, limit);
     }
 

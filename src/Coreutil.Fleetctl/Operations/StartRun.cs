@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
 
@@ -26,7 +27,7 @@ internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy 
             OnStatus = status => NoteAsync(status, request),
             OnStep = isRestart ? TellRestartAsync : TellScaleAsync,
         };
-        if ((await follower.RunAsync(api.Operations, request with { Wait = policy.Watch }, cancel)).Reason is { } reason)
+        if ((await follower.RunAsync(api, request with { Wait = policy.Watch }, cancel)).Reason is { } reason)
         {
             await FailAsync(reason, advice);
         }
@@ -40,7 +41,7 @@ internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy 
         _status = status;
         if (isDue && await _data.TellAsync(request.Units, cancel) is [var waiting, ..])
         {
-            throw new FleetApiException($"{waiting} starts only with its data: see 'fleetctl why {waiting}'");
+            throw new FleetApiException($"{waiting} starts only with its data: see {Hint.Of("why", waiting)}");
         }
     }
 
@@ -117,7 +118,7 @@ internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy 
 
         if (reason.Code == ReasonCode.StopRefused)
         {
-            advice = $"Repair the other instances, or raise --max-unavailable: see 'fleetctl why {reason.Unit}'.";
+            advice = $"Repair the other instances, or raise --max-unavailable: see {Hint.Of("why", reason.Unit)}.";
         }
 
         throw new FleetApiException(reason.Text) { Advice = advice };

@@ -5,8 +5,10 @@ using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Shipping;
@@ -193,7 +195,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             DesiredState = DesiredState,
             IsReplacing = isReplacing,
         };
-        var verdict = await api.JudgeAsync(request, cancel);
+        var verdict = await new WaitingLine(api, context).JudgeAsync(request, cancel);
         if (verdict.Refusal is { } refusal)
         {
             throw new UnitCreationException($"failed creating unit {verdict.Unit ?? request.Units[0]}: {refusal}");
@@ -252,7 +254,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
             await _shipment.Revision.RequireAsync(source.File, cancel);
             var file = await ShipAsync(source, cancel);
-            await api.PutUnitAsync(name, "inactive", file.Options, cancel);
+            await new WaitingLine(api, context).SendAsync(() => api.PutUnitAsync(name, "inactive", file.Options, cancel), cancel);
         }
         catch (FleetApiException refused)
         {
@@ -335,7 +337,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         // One deployment replaces all instances of a template, so one warning is enough.
         if (OffersReplace || _differing.Add(path))
         {
-            string advice = OffersReplace ? "Add --replace to override." : $"Use 'fleetctl deploy {path}' to replace it.";
+            string advice = OffersReplace ? "Add --replace to override." : $"Use {Hint.Of("deploy", path)} to replace it.";
             await context.Error.WriteLineAsync(
                 $"WARNING: Unit {name} in registry differs from local unit file {Path.GetFileName(path)}. {advice}".AsMemory(), cancel);
         }

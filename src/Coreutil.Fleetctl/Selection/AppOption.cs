@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleetctl.Selection;
 
@@ -28,7 +29,7 @@ public sealed class AppOption(string description = "Only the units of this appli
 
         if (words.Length == 0)
         {
-            throw new FleetApiException($"name units of {app.Name}: see 'fleetctl list-unit-files --app {app.Name}'");
+            throw new FleetApiException($"name units of {app.Name}: see {Hint.Of("list-unit-files --app", app.Name)}");
         }
 
         return words.SelectMany(app.Resolve).Distinct().ToImmutableArray();

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
@@ -81,8 +82,8 @@ public sealed class AppUnits(string app, ImmutableArray<string> units)
         return found.Length > 0 ? found : throw new FleetApiException($"the application {app} has no unit '{word}'")
         {
             Advice = Path.Exists(word)
-                ? $"Only 'fleetctl deploy --app {app}' takes the files of an application."
-                : $"See 'fleetctl list-units --app {app}'.",
+                ? $"Only {Hint.Of("deploy --app", app)} takes the files of an application."
+                : $"See {Hint.Of("list-units --app", app)}.",
         };
     }
 }

@@ -23,13 +23,14 @@ internal sealed class ShippedPrograms(ShippedFiles files, string project)
     {
         // A mount, or a command that root runs outside the read-only view, can still provide the program.
         bool mayChange = file.Options.Any(option => option.Name is "BindPaths" or "BindReadOnlyPaths");
+        bool mayBeSkipped = file.Options.Any(IsCondition);
         foreach (string setting in _startSettings.Concat(_otherSettings))
         {
             foreach (var command in CommandsOf(file, setting))
             {
                 if (FindProblem(command.Path) is { } problem)
                 {
-                    bool failsStart = _startSettings.Contains(setting) && !command.IsFailureIgnored && !mayChange;
+                    bool failsStart = _startSettings.Contains(setting) && !command.IsFailureIgnored && !mayChange && !mayBeSkipped;
                     string name = Path.GetRelativePath(ShippedFiles.Root, command.Path);
                     yield return new($"the program {name} of {setting}= {problem.Text}", problem.IsRefusal && failsStart);
                 }
@@ -42,6 +43,9 @@ internal sealed class ShippedPrograms(ShippedFiles files, string project)
     /// <summary>A fleetd that may not mount cannot keep such a command from changing the files.</summary>
     private static bool MayRepair(string program, string argument) =>
         Path.GetFileName(program) is "chmod" or "sed" or "dos2unix" && argument.Contains(ShippedFiles.Root, StringComparison.Ordinal);
+
+    private static bool IsCondition(UnitOption option) =>
+        option.Name == "ExecCondition" || (option.Section == "Unit" && option.Name.StartsWith("Condition", StringComparison.Ordinal));
 
     private static IEnumerable<ExecCommandLine> CommandsOf(UnitFile file, string setting) => file.ListValues("Service", setting)
         .Select(line => ExecLine.Parse(SettingPaths.WithFetchDirectory(line, ShippedFiles.Root), word => word))

@@ -31,6 +31,8 @@ public sealed partial class UserList
 
     public bool IsEmpty => _passwords.Count == 0;
 
+    public bool HasBlankAtColon => _passwords.Any(login => char.IsWhiteSpace(login.Key[^1]) || char.IsWhiteSpace(login.Value[0]));
+
     /// <param name="source">The client's address, by which its wrong guesses are counted.</param>
     internal async ValueTask<bool> AcceptsAsync(string user, string password, string source, Passwords hashes, CancellationToken cancel)
     {

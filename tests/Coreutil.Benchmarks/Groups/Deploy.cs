@@ -7,7 +7,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Benchmarks.Groups;
 
-/// <summary>Plans a deployment of many units, and deploys one unit, on one machine. Upstream fleet has no deployments.</summary>
+/// <summary>Plans and runs deployments on one machine. Upstream fleet has no deployments.</summary>
 internal sealed class Deploy(Bench bench, string state, Child fleetd)
 {
     private static readonly Contender _ours = new("coreutil", Role.Ours, Bench.Binary);
@@ -22,6 +22,7 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
         }
 
         OnNewMachine(bench, deploy => deploy.MeasureSupplies());
+        OnNewMachine(bench, deploy => deploy.MeasureApplications());
     }
 
     private static void OnNewMachine(Bench bench, Action<Deploy> measure)
@@ -93,6 +94,33 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
             var watch = Stopwatch.StartNew();
             bench.Run([.. Fleetctl, "deploy", "--wait=0s", $"{state}/{name}.service"]);
             return watch.Elapsed.TotalMilliseconds;
+        }
+    }
+
+    /// <summary>The two cases take turns. Without a time of observation, the figures show all the work that is not shared.</summary>
+    private void MeasureApplications()
+    {
+        int version = 0;
+        Time(count: 10);
+        var times = Enumerable.Range(0, bench.Scale.Repeats).Select(_ => (One: Time(count: 1), Ten: Time(count: 10))).ToArray();
+        bench.Record(_ours, "1 application of 2 units: deploy", Statistics.Median(times.Select(time => time.One)), "ms");
+        bench.Record(_ours, "10 such applications at once: deploy", Statistics.Median(times.Select(time => time.Ten)), "ms");
+
+        double Time(int count)
+        {
+            string files = WriteUnits(count: 2, 1000 + ++version);
+            var watch = Stopwatch.StartNew();
+            var commands = Enumerable.Range(1, count)
+                .Select(number => new Child(bench, [.. Fleetctl, "deploy", "--wait=0s", $"--app=app{number}", files])).ToList();
+            try
+            {
+                commands.ForEach(command => Bench.Require(command.WaitForExit() == 0, $"a deployment failed: {command}"));
+                return watch.Elapsed.TotalMilliseconds;
+            }
+            finally
+            {
+                commands.ForEach(command => command.Dispose());
+            }
         }
     }
 

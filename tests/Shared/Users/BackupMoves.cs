@@ -10,7 +10,7 @@ internal sealed class BackupMoves(UserSession session, UserOrders orders, IUserC
     private ListedUnit? Database => Array.Find(
         Sight.UnitsOf(app.Name), unit => unit.Owner is not null && unit.Text.Has("Backup=") && Sight.Runs(unit));
 
-    public async Task RunAsync()
+    public async Task RunAsync(TwoUsers? two)
     {
         await session.TypeAsync(new("secret set", $"vault {WriteSecret()}"));
         app.Design.HasBackup = true;
@@ -23,6 +23,12 @@ internal sealed class BackupMoves(UserSession session, UserOrders orders, IUserC
             {
                 await move(database);
             }
+        }
+
+        for (int round = 0; two is not null && round < 3 && session.Faults.Count == 0 && Database is { } held; round++)
+        {
+            var restore = For("data restore", held) with { Machine = held.Machine };
+            await two.MeetAsync(random.Of(Move(held), restore, For("data backup", held)));
         }
     }
 

@@ -8,7 +8,8 @@ internal sealed class CommandCheck
 
     public IEnumerable<string> Judge(Step step)
     {
-        NoteOrder(step);
+        _startedByHand.RemoveWhere(unit => step.Before.Find(unit) is not { IsLaunched: true });
+        Array.ForEach(step.Parts, NoteOrder);
         foreach (var start in step.Started.Where(start => !start.IsOfRun))
         {
             if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag)))
@@ -27,10 +28,10 @@ internal sealed class CommandCheck
             }
         }
 
-        bool mustWait = step.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set";
+        bool mustWait = step.Parts.All(one => one.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set");
 
         // docs/reference/operations.md: a run that begins while the order to stop is on its way can be cut short.
-        var stopped = step.Stopped.Except(step.Order.Verb == "deploy" ? [] : step.Started);
+        var stopped = step.Stopped.Except(step.Parts.All(one => one.Order.Verb == "deploy") ? [] : step.Started);
         foreach (var job in stopped.Where(start => mustWait && start.Tag.Role == Role.Job))
         {
             yield return $"cut: {job} is killed in mid-run";
@@ -42,7 +43,7 @@ internal sealed class CommandCheck
     {
         bool IsNew(ProgramStart one) => step.Order.Files.Any(file => file.Tag == one.Tag) && step.Before.Find(one.Unit)?.Tag != one.Tag;
 
-        bool isRelease = step is { Order.Verb: "deploy", Exit: 0, After.Off: null };
+        bool isRelease = step is { Order.Verb: "deploy", Exit: 0, After.Off: null } && step.Other?.Order.App != step.Order.App;
         if (!isRelease || start.Tag.Role is not (Role.Job or Role.Web) || !IsNew(start))
         {
             return null;
@@ -72,7 +73,6 @@ internal sealed class CommandCheck
             _done.RemoveWhere(run => (step.Before.Find(run.Unit) is null) != (step.After.Find(run.Unit) is null));
         }
 
-        _startedByHand.RemoveWhere(unit => step.Before.Find(unit) is not { IsLaunched: true });
         if (order.Verb is "start" or "restart")
         {
             _startedByHand.UnionWith(order.Units);

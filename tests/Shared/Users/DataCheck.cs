@@ -37,8 +37,12 @@ internal sealed class DataCheck
 
     public IEnumerable<string> Judge(Step step)
     {
-        Read(step.Output, step.After);
-        NoteOrder(step);
+        foreach (var part in step.Parts)
+        {
+            Read(part.Output, step.After);
+            NoteOrder(part);
+        }
+
         _owned.UnionWith(step.After.Units.Where(unit => unit.Owner is not null).Select(unit => unit.Name));
         foreach (var start in step.Started.Where(start => start.Data.Length > 0 && !_split.Contains(start.Data)))
         {
@@ -85,6 +89,11 @@ internal sealed class DataCheck
         {
             _split.UnionWith(_newest.Keys.Where(data => step.Output.Has($"={Path.GetFileName(data)}: for that data")));
         }
+
+        // docs/reference/admission.md: the instances of a template that is not strict may name one directory.
+        var shared = step.After.Starts.Select(start => start.Data).Where(data => data.StartsWith('/'));
+        var warnings = step.Output.Split('\n').Where(line => line.Has("only instances on one machine"));
+        _split.UnionWith(shared.Where(data => warnings.Any(line => line.Has($"={Path.GetFileName(data)} with "))));
 
         // A choice holds from its confirmation on, also if the wait for the unit then fails.
         bool isRestored = step.Order.Verb == "data restore" && step.Started.Length > 0;

@@ -5,7 +5,16 @@ internal static class NeighbourCheck
 {
     public static IEnumerable<string> Judge(Step step)
     {
-        if (step.Order.App is not { } app)
+        foreach (string host in EndpointCheck.Hosts)
+        {
+            var owners = step.After.Units.Where(unit => unit.Desired != "inactive" && unit.Text.Has(host));
+            if (owners.DistinctBy(unit => unit.Tag.App).Count() > 1)
+            {
+                yield return $"route: both applications have {host}";
+            }
+        }
+
+        if (step.Order.App is not { } app || step.Parts.Any(part => part.Order.App != app))
         {
             yield break;
         }
@@ -25,15 +34,6 @@ internal static class NeighbourCheck
             if (step.Before.Find(start.Unit) is { } unit && !IsExtra(unit) && !hasMoved)
             {
                 yield return $"neighbour: {start} has stopped";
-            }
-        }
-
-        foreach (string host in EndpointCheck.Hosts)
-        {
-            var claims = step.After.Units.Where(unit => unit.Desired != "inactive" && unit.Text.Has(host));
-            if (claims.DistinctBy(unit => unit.Tag.App).Count() > 1)
-            {
-                yield return $"route: both applications have {host}";
             }
         }
     }

@@ -10,8 +10,10 @@ internal sealed class RandomUser
     private readonly UserOrders _orders;
     private readonly AppFiles[] _apps;
     private readonly bool _makesBackups;
+    private readonly TwoUsers? _two;
 
-    public RandomUser(IUserCluster cluster, int seed)
+    /// <param name="isAlone">True: there is no second user, and no advice is followed.</param>
+    public RandomUser(IUserCluster cluster, int seed, bool isAlone = false)
     {
         (_cluster, _random) = (cluster, new((ulong)seed));
         Session = new(cluster);
@@ -22,6 +24,7 @@ internal sealed class RandomUser
             new(new("shop", _random, cluster), cluster, connectPort: 15432, hasGlobalUnit: _random.Chance(15)),
             new(new("blog", _random, cluster), cluster, connectPort: 16432, hasGlobalUnit: false),
         ];
+        _two = isAlone ? null : new(Session, _orders, cluster, _random, _apps, app => Edit(app, edits: 2));
     }
 
     public UserSession Session { get; }
@@ -43,7 +46,8 @@ internal sealed class RandomUser
         for (int move = 0; move < moves && !HasFailed; move++)
         {
             // Most faults need several moves on the same units.
-            await MoveAsync(_apps[_random.Chance(80) ? 0 : 1]);
+            var app = _apps[_random.Chance(80) ? 0 : 1];
+            await (_two is null ? MoveAsync(app, _random.Next(100)) : MoveBothAsync(_two, app));
         }
 
         if (!HasFailed)
@@ -59,11 +63,27 @@ internal sealed class RandomUser
 
         if (!HasFailed && _makesBackups)
         {
-            await new BackupMoves(Session, _orders, _cluster, _random, _apps[0]).RunAsync();
+            await new BackupMoves(Session, _orders, _cluster, _random, _apps[0]).RunAsync(_two);
         }
     }
 
-    private Task MoveAsync(AppFiles app) => _random.Next(100) switch
+    private async Task MoveBothAsync(TwoUsers two, AppFiles app)
+    {
+        // The blog has no global unit, whose machines would have different files while its deployment stands still.
+        await (_random.Next(100) switch
+        {
+            < 30 => two.MeetAsync(),
+            < 36 when Sight.HasAllMachines => two.HoldAsync(_apps[1], () => MoveAsync(_apps[0], _random.Next(70))),
+            _ => MoveAsync(app, _random.Next(100)),
+        });
+        if (!HasFailed && _random.Chance(60))
+        {
+            await two.FollowAdviceAsync();
+        }
+    }
+
+    /// <param name="choice">The moves below 70 concern nothing but the application.</param>
+    private Task MoveAsync(AppFiles app, int choice) => choice switch
     {
         < 24 => ReleaseAsync(app),
         < 28 => DeployAsync(app, forgetsApp: _random.Chance(50)),
@@ -121,7 +141,7 @@ internal sealed class RandomUser
     {
         bool adopts = Sight.UnitsOf(app.Name).Any(unit => unit.Owner is null) && _random.Chance(80);
         string options = forgetsApp ? "" : $"--app {app.Name} {_orders.Maybe(80, "--prune")} {(adopts ? "--adopt" : "")}";
-        bool losesMachine = Sight.Off is null && _random.Chance(4);
+        bool losesMachine = Sight.Off is null && Session.Held is null && _random.Chance(4);
         var victim = (_cluster.Machines[_random.Next(1, 3)], TimeSpan.FromSeconds(_random.Next(1, 10)));
         var order = UserOrders.Deploy(app, $"{options} {_orders.Maybe(12, "--surge")}");
         var step = await Session.RunAsync(order, losesMachine ? victim : null);

@@ -26,6 +26,12 @@ internal sealed record Order(string Verb, string Arguments)
 /// <summary>An order with its effects.</summary>
 internal sealed record Step(Order Order, int Exit, string Output, Sight Before, Sight After)
 {
+    /// <summary>What the other user has done during this step, or null.</summary>
+    public Step? Other { get; init; }
+
+    /// <summary>This step, and the other user's before it.</summary>
+    public Step[] Parts => Other is null ? [this] : [Other with { Before = Before, After = After }, this];
+
     public ProgramStart[] Started => After.Starts[Before.Starts.Length..];
 
     /// <summary>The programs that were killed during this step, and not by a loss of power.</summary>

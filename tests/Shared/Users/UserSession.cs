@@ -9,6 +9,7 @@ internal sealed class UserSession(IUserCluster cluster)
     private const int Interrupted = 130;
     private const int SettleSeconds = 90;
     private static readonly TimeSpan _commandTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan _heldTimeout = TimeSpan.FromMinutes(3);
     private readonly DataCheck _data = new();
     private readonly CommandCheck _commands = new();
     private readonly ResultCheck _results = new();
@@ -19,6 +20,9 @@ internal sealed class UserSession(IUserCluster cluster)
     public List<Step> Steps { get; } = [];
 
     public List<string> Faults { get; } = [];
+
+    /// <summary>The order whose operation stays under way until somebody aborts it, or null.</summary>
+    public Order? Held { get; set; }
 
     public string Transcript => string.Join('\n', _transcript);
 
@@ -46,10 +50,21 @@ internal sealed class UserSession(IUserCluster cluster)
     public async Task<(int Exit, string Output)> TypeAsync(Order order)
     {
         Note($"$ fleetctl {order}");
-        var (exit, output) = await cluster.FleetctlAsync($"{order}", order.Interrupt ?? _commandTimeout);
+        var timeout = order.Interrupt ?? (Held is null ? _commandTimeout : _heldTimeout);
+        var (exit, output) = await cluster.FleetctlAsync($"{order}", timeout);
         Note($"    {output.ReplaceLineEndings("\n    ")}[{exit}]");
-        _data.Read(output, Sight);
-        if (exit == Usage || (exit == Interrupted && order.Interrupt is null))
+        lock (_data)
+        {
+            _data.Read(output, Sight);
+        }
+
+        if (Held is not null && WaitCheck.Judge(order, output, Held) is { } needless)
+        {
+            Fail(needless);
+        }
+
+        bool mayGiveUp = order.Interrupt is not null || (Held is not null && WaitCheck.HasWaited(output));
+        if (exit == Usage || (exit == Interrupted && !mayGiveUp))
         {
             Fail($"ends: '{order}' exits with {exit}");
         }
@@ -68,6 +83,41 @@ internal sealed class UserSession(IUserCluster cluster)
             await SwitchOffAsync(machine);
         }
 
+        var step = await AwaitAsync(order, command, before);
+        return await CheckAsync(step, [.. _results.Judge(step)]);
+    }
+
+    /// <summary>Two users type their orders, the second one after the delay. All checks but that of the results see them as one.</summary>
+    public async Task RunTogetherAsync(Order first, TimeSpan delay, Func<Order> chooseSecond)
+    {
+        var before = Sight;
+        var ended = new List<(Step Step, string[] Faults)>();
+        var running = RunOneAsync(first);
+        await cluster.PauseAsync(delay);
+        Note($"# after {delay.TotalSeconds} s, the other user:");
+        await Task.WhenAll(running, RunOneAsync(chooseSecond()));
+        var (early, late) = (ended[0].Step, ended[1].Step);
+        string?[] waits = [WaitCheck.Judge(early.Order, early.Output, late.Order), WaitCheck.Judge(late.Order, late.Output, early.Order)];
+        List<string> faults = [.. waits.OfType<string>()];
+
+        // Two commands for the same units may undo each other's result, unless the later one has waited for its turn.
+        bool areApart = early.Order.App is not null && late.Order.App is not null && early.Order.App != late.Order.App;
+        faults.AddRange(areApart && early.Exit == 0 ? ended[0].Faults : []);
+        faults.AddRange((areApart || WaitCheck.HasWaited(late.Output)) && late.Exit == 0 ? ended[1].Faults : []);
+        await CheckAsync(late with { Other = early }, faults);
+
+        async Task RunOneAsync(Order order)
+        {
+            var step = await AwaitAsync(order, TypeAsync(order), before);
+            lock (ended)
+            {
+                ended.Add((step, [.. _results.Judge(step)]));
+            }
+        }
+    }
+
+    private async Task<Step> AwaitAsync(Order order, Task<(int Exit, string Output)> command, Sight before)
+    {
         var (exit, output) = await command;
         if (order.Verb == "drain")
         {
@@ -80,7 +130,7 @@ internal sealed class UserSession(IUserCluster cluster)
             Sight = Sight with { Drained = Sight.Drained.Remove(order.Machine!) };
         }
 
-        return await CheckAsync(new(order, exit, output, before, await LookAsync()));
+        return new(order, exit, output, before, await LookAsync());
     }
 
     public async Task CutPowerAsync(string machine, TimeSpan pause)
@@ -89,7 +139,7 @@ internal sealed class UserSession(IUserCluster cluster)
         await SwitchOffAsync(machine);
         Note($"# {pause.TotalSeconds} s pass");
         await cluster.PauseAsync(pause);
-        await CheckAsync(new(new("power off", machine), 0, "", before, await LookAsync()));
+        await CheckAsync(new(new("power off", machine), 0, "", before, await LookAsync()), []);
     }
 
     public async Task BootAsync()
@@ -99,7 +149,7 @@ internal sealed class UserSession(IUserCluster cluster)
             Note($"# {machine} boots");
             await cluster.BootAsync(machine);
             Sight = Sight with { Off = null };
-            await CheckAsync(new(new("boot", machine), 0, "", before, await LookAsync()));
+            await CheckAsync(new(new("boot", machine), 0, "", before, await LookAsync()), []);
         }
     }
 
@@ -110,11 +160,18 @@ internal sealed class UserSession(IUserCluster cluster)
         Sight = Sight with { Off = machine };
     }
 
-    private async Task<Sight> LookAsync() => Sight = Sight with { Units = await cluster.ListUnitsAsync(), Starts = cluster.ListStarts() };
-
-    private async Task<Step> CheckAsync(Step step)
+    private async Task<Sight> LookAsync()
     {
-        List<string> faults = [.. _results.Judge(step), .. await SettleAsync()];
+        var units = await cluster.ListUnitsAsync();
+        lock (_data)
+        {
+            return Sight = Sight with { Units = units, Starts = cluster.ListStarts() };
+        }
+    }
+
+    private async Task<Step> CheckAsync(Step step, List<string> faults)
+    {
+        faults.AddRange(await SettleAsync());
         step = step with { After = Sight };
         Array.ForEach(step.Started, start => Note($"  > {start}"));
 

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Coreutil.Fleet.Health;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Agent.Inspection;
 
@@ -11,7 +12,7 @@ public sealed class PortConnector(Func<string, UnitEndpoint?> findEndpoint, Time
     /// <exception cref="IOException">The port cannot be reached. The message says why.</exception>
     public async Task<Socket> ConnectAsync(string unit, CancellationToken cancel)
     {
-        string advice = $"see 'fleetctl status {unit}'";
+        string advice = $"see {Hint.Of("status", unit)}";
         var endpoint = findEndpoint(unit) ?? throw new IOException($"it has no open Port= at present: {advice}");
         var address = new Uri($"tcp://{endpoint.Address}");
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Inspection;
+using Coreutil.Fleet.Messages;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -28,7 +29,7 @@ public sealed class UnitCommands(Workloads workloads, IUnitManager manager, Mach
             switch (await workloads.FindAsync(unit, cancel))
             {
                 case Workload.None:
-                    throw new IOException($"it has no running process: see 'fleetctl status {unit}'");
+                    throw new IOException($"it has no running process: see {Hint.Of("status", unit)}");
                 case Workload.Unknown(var reason):
                     throw new IOException(reason);
                 case Workload.InContainer(var container):

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Repositories;
 
 namespace Coreutil.Fleet.Backups.Work;
@@ -102,7 +103,7 @@ public sealed class DataWork(string directory, TimeProvider time)
 
             if (task.Options.IsSample)
             {
-                await _restic.OpenAsync(mayCreate: false, creator: $"fleetctl data backup --force {task.Unit}");
+                await _restic.OpenAsync(mayCreate: false, creator: Hint.Line("data backup --force", task.Unit));
                 return new(await _care.ProveAsync());
             }
 

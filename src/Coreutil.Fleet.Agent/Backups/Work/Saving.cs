@@ -2,6 +2,7 @@ using System.Text.Json;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Backups.Work;
 
@@ -19,11 +20,11 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
 
     public Func<string, bool> CanCopyLive { get; init; } = LiveCopy.IsProven;
 
-    private string Advice => $"run 'fleetctl data restore {_task.Unit}', or {Acceptance}";
+    private string Advice => $"run {Hint.Of("data restore", _task.Unit)}, or {Acceptance}";
 
     private string Acceptance => $"accept these files with '{ForcedBackup}'";
 
-    private string ForcedBackup => $"fleetctl data backup --force {_task.Unit}";
+    private string ForcedBackup => Hint.Line("data backup --force", _task.Unit);
 
     public async Task<DataResult> RunAsync()
     {
@@ -37,7 +38,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         {
             throw new IOException(
                 $"a move would leave behind {string.Join(", and ", lost.Select(one => one.Name))}: keep these files in a "
-                + $"StateDirectory= or Volume=, or move without them with 'fleetctl data move --force {_task.Unit} MACHINE'");
+                + $"StateDirectory= or Volume=, or move without them with {Hint.Of("data move --force", _task.Unit, "MACHINE")}");
         }
 
         // The store is asked first, so that no unit pauses in vain.
@@ -74,7 +75,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
     {
         var last = Array.Find(restic.Snapshots!, one => one.Filled?.Split(':').Contains(HashOf(key)) == true);
         return last != saved && last?.Generation == saved.Generation
-            ? $"{key} has been emptied: if that is a mistake, run 'fleetctl data restore {_task.Unit} --snapshot {last.Id}'"
+            ? $"{key} has been emptied: if that is a mistake, run {Hint.Of("data restore", _task.Unit, "--snapshot", last.Id)}"
             : null;
     }
 
@@ -87,7 +88,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         }
 
         string? warning = Care.IsDamaged
-            ? $"no snapshot expires while the repository is damaged: see 'fleetctl data list {_task.Unit}'"
+            ? $"no snapshot expires while the repository is damaged: see {Hint.Of("data list", _task.Unit)}"
             : await restic.ExpireAsync(_task.Keep, _task.Options.Expires);
         return warning is not null && _task.Options.Expires ? throw new IOException(warning) : warning;
     }

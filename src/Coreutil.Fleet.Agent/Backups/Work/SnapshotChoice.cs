@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Backups.Work;
@@ -58,7 +59,7 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
         if (task.Snapshot is { } id)
         {
             return Array.Find(all, snapshot => IsNamed(task, snapshot)) ?? throw new NoSnapshotException(
-                $"the repository that this machine sees has no snapshot {id}: see 'fleetctl data list {unit}'");
+                $"the repository that this machine sees has no snapshot {id}: see {Hint.Of("data list", unit)}");
         }
 
         var newest = task.Options.Cluster is { } cluster ? Array.Find(all, one => one.Origin == cluster) : readable.FirstOrDefault();
@@ -76,7 +77,7 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
                 + "only if you want the data of another cluster, name it with --cluster");
         }
 
-        string advice = task.Options.Cluster is null ? $"run 'fleetctl data backup {unit}'" : "no other cluster has made one";
+        string advice = task.Options.Cluster is null ? $"run {Hint.Of("data backup", unit)}" : "no other cluster has made one";
         return newest ?? throw new NoSnapshotException($"{unit} has no snapshot: {advice}");
     }
 

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Backups.Work;
 
@@ -24,7 +25,7 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
     private DataSnapshot? LastSnapshot { get; init; }
 
     internal static StoreCare For(DataTask task, Restic restic) =>
-        new(restic, task.IsStoreDamaged, $"fleetctl data backup --repair {task.Source ?? task.Unit}") { LastSnapshot = task.LastSnapshot };
+        new(restic, task.IsStoreDamaged, Hint.Line("data backup --repair", task.Source ?? task.Unit)) { LastSnapshot = task.LastSnapshot };
 
     /// <summary>Reads a sample of the data, or all of it after damage. Returns the error, or null.</summary>
     public async Task<string?> ProveAsync()

@@ -2,6 +2,7 @@ using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Secrets;
 
 namespace Coreutil.Fleet.Containers.Images;
 
@@ -15,15 +16,19 @@ internal sealed class RegistryLogin(string parent) : IDisposable
     /// <exception cref="EngineException">The value has neither form.</exception>
     public static string Format(string registry, byte[] secret)
     {
-        string text = TextFile.Decode(secret, "the secret of ImageLogin=").Text.Trim('\r', '\n');
-        if (text.TrimStart().StartsWith('{'))
+        string text;
+        try
         {
-            return text;
+            text = Logins.ReadForImages(secret);
+        }
+        catch (InvalidDataException invalid)
+        {
+            throw new EngineException(invalid.Message);
         }
 
-        if (text.IndexOf(':', StringComparison.Ordinal) <= 0)
+        if (Logins.IsConfig(text))
         {
-            throw new EngineException("the secret of ImageLogin= is neither USER:PASSWORD nor a config.json of Docker");
+            return text;
         }
 
         // Docker keeps the login of its default registry under a former address.

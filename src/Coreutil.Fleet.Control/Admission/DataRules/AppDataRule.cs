@@ -16,10 +16,13 @@ internal sealed class AppDataRule : IAdmissionRule
                 foreach (var (other, taken) in foreign)
                 {
                     var weight = job.App is null ? WeighOutsider(job, other, taken, outcome) : WeighMember(job, other, claim, outcome);
+                    // A global unit, such as a shipper of logs, cannot say by MachineOf= that it shares on purpose.
+                    bool isHelper = job.IsGlobal != other.IsGlobal && claim.Data is not null && !claim.IsGuarded(job, other);
                     if (weight is not null)
                     {
                         string key = $"{job.Name} {claim.Place} {other.App}";
-                        yield return new(key, Describe(job, other, claim), job.Name) { Weight = weight.Value };
+                        string text = Describe(job, other, claim);
+                        yield return new(key, text, job.Name) { Weight = isHelper ? Weight.Warning : weight.Value };
                     }
                 }
             }
@@ -76,6 +79,11 @@ internal sealed class AppDataRule : IAdmissionRule
         if (job.App is not null)
         {
             return $"{cause}: write @APP@ into it, as in {claim.Setting}={WithApp(claim)}";
+        }
+
+        if (job.IsGlobal)
+        {
+            return $"{cause}: if it only reads there, leave out StateDirectory=, or add :ro to the volume";
         }
 
         string alternative = TwinRule.IsTwin(job.Name, other) ? "choose another one" : $"share it with MachineOf={other.Name}";

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Admission.DataRules;
@@ -22,7 +23,7 @@ internal sealed class ForgottenAdoptionRule : IAdmissionRule
             if (!before.Jobs.ContainsKey(plain) && before.Data.UsedBy(plain).FirstOrDefault(one => IsLeft(one, plain, job)) is { } left)
             {
                 string text = $"{job.Name} starts empty, without {left.Place} of the destroyed {plain}: to get that data, "
-                    + $"destroy {job.Name}, run 'fleetctl data forget {job.Name}', and deploy with --adopt";
+                    + $"destroy {job.Name}, run {Hint.Of("data forget", job.Name)}, and deploy with --adopt";
                 yield return new(job.Name, text) { Weight = Weight.Warning };
             }
         }

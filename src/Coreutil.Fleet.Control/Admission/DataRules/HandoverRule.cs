@@ -18,7 +18,7 @@ internal sealed class HandoverRule : IAdmissionRule
             from step in deployment.Plan.Steps
             where step.Renames?.Unit == job.Name
             where !deployment.Progress.IsOver || outcome.Units.GetValueOrDefault(step.Unit)?.TargetState == TargetState.Launched
-            let advice = deployment.Progress.IsOver ? $"destroy {step.Unit} first" : "wait for it, or abort it with 'fleetctl rollback'"
+            let advice = deployment.Progress.IsOver ? $"destroy {step.Unit} first" : $"wait for it, or abort it with {deployment.AbortHint}"
             let text = $"deployment {deployment.Number} gives the data of {job.Name} to {step.Unit}: {advice}"
             select new Violation(job.Name, text, job.Name) { Weight = Weight.Always };
     }

@@ -2,6 +2,9 @@ using System.Text.RegularExpressions;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Admission.DataRules;
@@ -16,19 +19,34 @@ internal sealed partial class LiveDataRule : IAdmissionRule
             foreach (var claim in DataClaim.Of(run).Where(claim => claim.Data is { IsLasting: true }))
             {
                 var users = outcome.FindSharing(run, claim).Select(use => use.Job).Where(job => claim.IsData || job.Requirements.IsSticky);
-                if (users.FirstOrDefault(job => IsLive(job) && IsCopy(run, job)) is { } service)
+                foreach (var service in users.Where(job => IsLive(job) && IsCopy(run, job)))
                 {
-                    string text = $"{service.Name} uses {claim}, and this would be a second copy on the same data: "
-                        + $"use 'fleetctl exec {service.Name} COMMAND', or stop it first";
-                    yield return new(run.Name, text, run.Name);
+                    yield return Describe(run, service, claim, outcome.Proposal.Before);
                 }
             }
         }
     }
 
+    private static Violation Describe(Job run, Job service, DataClaim claim, RegistrySnapshot snapshot)
+    {
+        string cause = $"{service.Name} uses {claim}, and this would be a second copy on the same data";
+        if (snapshot.StatesOf(service.Name).Any(state => !state.State.Activity.IsDown()))
+        {
+            return new(run.Name, $"{cause}: use {Hint.Of("exec", service.Name, "COMMAND")}, or stop it first", run.Name);
+        }
+
+        if (service.TargetState == TargetState.Launched)
+        {
+            return new(run.Name, $"{cause}: first run {Hint.Of("stop", service.Name)}", run.Name);
+        }
+
+        return claim.IsGuarded(run, service)
+            ? new(run.Name, $"{cause} if that starts meanwhile: first run {Hint.Of("unload", service.Name)}", run.Name)
+            : new(run.Name, $"{cause} if that starts meanwhile") { Weight = Weight.Warning };
+    }
+
     /// <summary>A socket may start a loaded service at any time, unless a user has stopped it.</summary>
-    private static bool IsLive(Job job) => job is { TargetState: not TargetState.Inactive, IsStopped: false, Requirements.IsOneTime: false }
-        && FileOf(job).Value("Service", "Type") != "oneshot";
+    private static bool IsLive(Job job) => job is { TargetState: not TargetState.Inactive, IsStopped: false, Requirements: { IsOneTime: false, IsOneshot: false } };
 
     private static bool IsCopy(Job run, Job service)
     {

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Admission.DataRules;
@@ -39,7 +40,7 @@ internal sealed class LostProtectionRule : IAdmissionRule
         if (after.Keep < before.Keep)
         {
             yield return $"keeps new snapshots only for BackupKeep={Describe(after.Keep)}, instead of {Describe(before.Keep)}: "
-                + $"the present ones keep their time unless you run 'fleetctl data backup --expire {wanted.Name}'";
+                + $"the present ones keep their time unless you run {Hint.Of("data backup --expire", wanted.Name)}";
         }
 
         if (LongestGap(after.Calendar) > LongestGap(before.Calendar))

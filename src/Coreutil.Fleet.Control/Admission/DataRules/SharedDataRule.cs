@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
@@ -11,7 +12,8 @@ internal sealed class SharedDataRule : IAdmissionRule
 {
     public static string Describe(string unit, string line, string other) =>
         $"{unit} shares {line} with {other}, but each machine has its own: "
-        + "tie them with MachineOf= in [X-Fleet], or give each its own, with %i in the name or with Conflicts=";
+        + (DataView.AreSiblings(unit, other) ? "" : "tie them with MachineOf= in [X-Fleet], or ")
+        + "give each its own, with %i in the name or with Conflicts=";
 
     public static bool IsWriter(Job job) => job is { IsGlobal: false, Requirements: { IsSticky: true, IsOneTime: false } }
         && job.TargetState != TargetState.Inactive;
@@ -31,16 +33,18 @@ internal sealed class SharedDataRule : IAdmissionRule
                 var newRivals = outcome.HasUsed(job, claim)
                     ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)) || HasReplaced(other, job, outcome.Proposal))
                     : rivals;
-                if (CanInstancesStayApart(job, claim, outcome))
-                {
-                    newRivals = newRivals.Where(other => other.Service != job.Service);
-                }
+                bool canStayApart = CanInstancesStayApart(job, claim, outcome);
+                newRivals = newRivals.Where(other => other.Service != job.Service || (claim.IsGuarded(job, other) && !canStayApart));
 
                 var harmed = newRivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
                 if ((harmed ?? rivals.FirstOrDefault()) is { } rival)
                 {
                     var weight = harmed is null ? Weight.Warning : Weight.IfNew;
-                    yield return new($"{job.Name} {claim.Place}", Describe(job.Name, $"{claim}", rival.Name), job.Name) { Weight = weight };
+                    string text = rival.Service == job.Service && harmed is null
+                        ? $"{job.Name} shares {claim} with {rival.Name}, but each machine has its own: only instances on one machine "
+                            + "see the same files, and %i in the name gives each instance its own"
+                        : Describe(job.Name, $"{claim}", rival.Name);
+                    yield return new($"{job.Name} {claim.Place}", text, job.Name) { Weight = weight };
                 }
             }
         }

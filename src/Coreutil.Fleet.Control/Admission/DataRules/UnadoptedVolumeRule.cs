@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
@@ -38,7 +39,7 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
                 if (FindUser(own) is { } former)
                 {
                     string text = $"{job.Name} uses {volume}, and not {own} of {former}: for that data, "
-                        + $"destroy the units that name {volume}, run 'fleetctl data forget {volume}', and deploy again";
+                        + $"destroy the units that name {volume}, run {Hint.Of("data forget", volume.Key)}, and deploy again";
                     yield return new(job.Name, text) { Weight = Weight.Warning };
                 }
             }

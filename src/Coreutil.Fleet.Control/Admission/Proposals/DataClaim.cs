@@ -28,5 +28,8 @@ internal sealed record DataClaim(string Setting, string Path, DataPlace? Data)
 
     public bool Overlaps(DataClaim other) => Place == other.Place || (other.Data is not null && Data?.Overlaps(other.Data) == true);
 
+    /// <summary>True if the data must have no second writer: it is a named volume, or one of its two users is strict.</summary>
+    public bool IsGuarded(Job one, Job other) => Data?.Kind == DataKind.Volume || one.Requirements.IsStrict || other.Requirements.IsStrict;
+
     public override string ToString() => $"{Setting}={Path}";
 }

@@ -28,7 +28,7 @@ internal sealed class AddressRule : IAdmissionRule
     private static IEnumerable<Claim> ClaimsOf(IEnumerable<Job> jobs) =>
         jobs.SelectMany(job => ClaimsOf(job)).DistinctBy(claim => (claim.Place, claim.Use, claim.Listener));
 
-    private static IEnumerable<Claim> ClaimsOf(Job job)
+    public static IEnumerable<Claim> ClaimsOf(Job job)
     {
         foreach (var route in job.Application.Routes)
         {
@@ -68,5 +68,5 @@ internal sealed class AddressRule : IAdmissionRule
 
     /// <summary>A place can have only one use.</summary>
     /// <param name="Listener">Null: a port is taken on all addresses.</param>
-    private sealed record Claim(string Place, string Use, string Unit, string Line, string? Listener = null);
+    public sealed record Claim(string Place, string Use, string Unit, string Line, string? Listener = null);
 }

@@ -125,10 +125,7 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 
             using var document = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
             return reply.IsSuccessStatusCode && document.Deserialize(typeof(T), OperationsApiJson.Default) is T answer ? answer
-                : throw new FleetApiException(FleetJson.Text(FleetJson.Member(document.RootElement, "error") ?? default, "message") ?? "")
-                {
-                    IsBusy = reply.Headers.RetryAfter is not null,
-                };
+                : throw ReadError(reply, FleetJson.Member(document.RootElement, "error") ?? default);
         }
         catch (Exception broken) when (broken is HttpRequestException or IOException or JsonException)
         {

@@ -10,6 +10,7 @@ using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Uploads;
@@ -42,6 +43,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     private readonly Uri _base;
     private readonly Uri _endpoint;
     private readonly bool _hasTunnel;
+    private readonly string _ticketId = Guid.NewGuid().ToString("N");
 
     /// <param name="endpoint"><c>unix:///path</c>, <c>http://host:port</c> or <c>https://host:port</c>.</param>
     /// <param name="connection">The TLS files and an optional tunnel.</param>
@@ -305,6 +307,11 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
             ChangeSender.PreventRepeat(request);
         }
 
+        if (isChange)
+        {
+            request.Headers.Add(Requester.TicketHeader, _ticketId);
+        }
+
         if (upgrade is not null)
         {
             request.Headers.Connection.Add("Upgrade");
@@ -362,10 +369,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
             using var document = JsonDocument.Parse(body);
             if (document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.TryGetProperty("error", out var error))
             {
-                throw new FleetApiException($"googleapi: Error {code}: {Text(error, "message")}")
-                {
-                    IsUnavailable = reply.StatusCode == HttpStatusCode.ServiceUnavailable,
-                };
+                throw ReadError(reply, error, $"googleapi: Error {code}: ");
             }
         }
         catch (JsonException)
@@ -375,6 +379,19 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
         throw new FleetApiException($"googleapi: got HTTP response code {code} with body: {System.Text.Encoding.UTF8.GetString(body)}");
     }
+
+    /// <summary>A fleetd before 0.6.0 has no codes, and says only by a header that a request may succeed later.</summary>
+    private static FleetApiException ReadError(HttpResponseMessage reply, JsonElement error, string prefix = "") =>
+        new(prefix + FleetJson.Text(error, "message"))
+        {
+            Code = FleetJson.Text(error, FleetJson.CodeMember) ?? reply switch
+            {
+                { StatusCode: HttpStatusCode.Conflict, Headers.RetryAfter: not null } => ErrorCode.Busy,
+                _ => ErrorCode.Conflict,
+            },
+            Blocker = FleetJson.Member(error, FleetJson.BlockerMember)?.Deserialize(OperationsApiJson.Default.Blocker),
+            IsUnavailable = reply.StatusCode == HttpStatusCode.ServiceUnavailable,
+        };
 
     private static MachineEntry ReadMachine(JsonElement machine) =>
         new(Text(machine, "id"), machine.TryGetProperty("primaryIP", out var ip) ? ip.GetString() : null, ReadMetadata(machine))

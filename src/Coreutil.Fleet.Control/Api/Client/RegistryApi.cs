@@ -24,6 +24,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     private readonly TimeProvider _time = TimeProvider.System;
     private readonly Func<CancellationToken, Task<RegistrySnapshot>>? _read;
     private readonly EtcdSurvey _etcd;
+    private readonly Requester _requester = new(TicketId: Guid.NewGuid().ToString("N"));
 
     /// <exception cref="FleetApiException">The TLS files cannot be used.</exception>
     public RegistryApi(EtcdClientOptions options, ApiVersion api, string prefix)
@@ -54,17 +55,20 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         _etcd = new(_ => Task.FromResult(EtcdHealth.Unknown("a simulated store has no members")), time);
     }
 
-    public IOperationsApi Operations => field ??= new RegistryOperations(_registry, ReadAsync, _time) { Files = Files };
+    public IOperationsApi Operations => Changes;
 
     /// <summary>Only a simulation has them.</summary>
     public IFilesApi? Files { get; internal init; }
 
-    public IDataApi Data => new RegistryData(_registry, ReadAsync, _time);
+    public IDataApi Data => new RegistryData(_registry, ReadAsync, _time) { Requester = _requester };
 
-    public ISecretsApi Secrets => new RegistrySecrets(_registry, ReadAsync, Key is null ? null : new(Key), _time);
+    public ISecretsApi Secrets => new RegistrySecrets(_registry, ReadAsync, Changes.Key, _time) { Requester = _requester };
 
     /// <summary>Only a simulation has one, because the key must not leave the machines.</summary>
     internal SecretKey? Key { get; init; }
+
+    private RegistryOperations Changes =>
+        field ??= new(_registry, ReadAsync, _time) { Files = Files, Key = Key is null ? null : new(Key), Requester = _requester };
 
     public void Dispose() => _http?.Dispose();
 
@@ -107,11 +111,10 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         var snapshot = await ReadAsync(cancel);
         var change = UnitChange.Judge(name, new(name, desiredState, options ?? []), snapshot, out var refusal)
             ?? throw new FleetApiException(refusal!.Message);
-        FleetApiException.ThrowIfRefused(await change.ReplicateUploadsAsync(Files, snapshot, cancel));
-        await RegistryCall.RunAsync(() => change.WriteAsync(name, _registry, snapshot, cancel));
+        await RegistryCall.RunAsync(Changes.ChangeUnitAsync(name, change, snapshot, cancel));
     }
 
-    public async Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel) => request.Judge(await ReadAsync(cancel));
+    public Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel) => Changes.JudgeAsync(request, cancel);
 
     public async Task<bool> StopLoadedAsync(string name, CancellationToken cancel)
     {
@@ -152,7 +155,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         var snapshot = await ReadAsync(cancel);
         if (!snapshot.Jobs.TryGetValue(name, out var job))
         {
-            throw new FleetApiException("unit does not exist");
+            throw FleetApiException.NotFound("unit does not exist");
         }
 
         return PlacementReports.Of(snapshot, job);

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
@@ -45,7 +46,7 @@ internal static class AdoptedRuns
 
     public static string Describe(Job job) =>
         $"{job.Name} does not run again, because only the application's prefix has changed in the names that it uses. "
-        + $"If these stand for other data, run 'fleetctl restart {job.Name}'.";
+        + $"If these stand for other data, run {Hint.Of("restart", job.Name)}.";
 
     private static IEnumerable<UnitOption> WithoutPrefix(StoredUnit file, string prefix) =>
         SecretPins.Remove(new(UnitText.Read(file.Text))).Options.Select(option => option with { Value = WithoutPrefix(option, prefix) });

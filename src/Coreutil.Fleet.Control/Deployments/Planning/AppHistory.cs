@@ -8,7 +8,8 @@ internal static class AppHistory
     /// <summary>Returns the deployments that make room for the next one. A destroyed application keeps only recent ones.</summary>
     public static IEnumerable<int> FindExpired(Deployment next, RegistrySnapshot snapshot)
     {
-        var living = snapshot.Jobs.Values.Select(job => job.App).Append(next.Plan.App).Append(null).ToHashSet(StringComparer.Ordinal);
+        var living = snapshot.Jobs.Values.Select(job => job.App).Append(null).ToHashSet(StringComparer.Ordinal);
+        living.UnionWith(snapshot.OpenDeployments.Append(next).Select(deployment => deployment.Plan.App));
         return snapshot.Deployments.Values.Append(next).GroupBy(deployment => deployment.Plan.App, deployment => deployment.Number)
             .SelectMany(numbers => living.Contains(numbers.Key)
                 ? numbers.SkipLast(Deployment.Kept)

@@ -29,8 +29,10 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
 
     internal static DeployScope OfSecrets(SecretVersion[] secrets, RegistrySnapshot snapshot)
     {
-        var files = DeployFiles.WithSecrets(secrets, snapshot);
-        Job[] changed = [.. files.Select(file => snapshot.Jobs[file.Key].With(file.Value))];
+        // A unit that lacks a further secret goes on waiting, and gets all values together with that one.
+        var next = DeployFiles.WithSecrets(secrets, snapshot).Select(file => snapshot.Jobs[file.Key].With(file.Value));
+        Job[] changed = [.. next.Where(job => job.Application.MissingSecret is null || job.TargetMachine is not null)];
+        var files = changed.ToDictionary(job => job.Name, job => job.Unit);
         return new(AppHistory.FindOwner(files.Keys, snapshot), files, new(snapshot, changed));
     }
 

@@ -53,11 +53,11 @@ internal sealed record InstancePlan(Dictionary<string, StoredUnit> Files, List<s
         var heirs = Renames.FindHeirs(template, stored, state.Jobs.Values.Where(job => !Files.ContainsKey(job.Service)));
         var scale = new OperationRequest(OperationKind.Scale) { Units = [template], Count = count, Files = [new(template)] };
         string[] peers = [.. FindMissingPeers(template, count, state)];
-        var (steps, refusal) = ScalePlan.For(scale, state with { Deployment = null }, heirs.Union(peers));
+        var (steps, refusal) = ScalePlan.For(scale, state with { Deployments = [] }, heirs.Union(peers));
         if (refusal is null && peers.Except(steps.Select(step => step.Unit)).Any())
         {
             // Other numbers fill the count, so they must make room.
-            (steps, refusal) = ScalePlan.For(scale with { Count = count - peers.Length }, state with { Deployment = null }, heirs);
+            (steps, refusal) = ScalePlan.For(scale with { Count = count - peers.Length }, state with { Deployments = [] }, heirs);
         }
 
         var units = steps.ToLookup(step => step.Action, step => step.Unit);

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
@@ -79,8 +80,8 @@ internal static class Renames
                     && old.CreatedIndex <= plan.KnownIndex;
                 if (isUnloaded && units.Contains(name) && !WasDeployedAfter(number, name))
                 {
-                    string first = snapshot.Jobs.ContainsKey(step.Unit) ? $"'fleetctl destroy {step.Unit}' and " : "";
-                    return $"the rename of {name} has not finished: run {first}'fleetctl start {name}', and try again";
+                    string first = snapshot.Jobs.ContainsKey(step.Unit) ? $"{Hint.Of("destroy", step.Unit)} and " : "";
+                    return $"the rename of {name} has not finished: run {first}{Hint.Of("start", name)}, and try again";
                 }
             }
         }
@@ -105,7 +106,7 @@ internal static class Renames
 
             if (snapshot.Jobs.ContainsKey(name))
             {
-                return ([], $"the rename of {name} has not finished: run 'fleetctl destroy {name}', which keeps the data, and try again");
+                return ([], $"the rename of {name} has not finished: run {Hint.Of("destroy", name)}, which keeps the data, and try again");
             }
 
             renames.Add(new(snapshot.Jobs[step.Unit], old));

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
@@ -33,7 +34,7 @@ public static class ScalePlan
         if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
         {
             return ([], $"{sick.Name} is not healthy with its new file, and without it the deployment would go on to a healthy instance\n"
-                + "Wait for the end of the deployment, or abort it with 'fleetctl rollback'.");
+                + $"Wait for the end of the deployment, or abort it with {state.DeploymentOf(sick.Name)!.AbortHint}.");
         }
 
         return plan;
@@ -69,7 +70,7 @@ public static class ScalePlan
         // The last instance may hold the only copy of the unit file, so a count of 0 needs the template too.
         if (!hasTemplate && (count == 0 || count > present.Length))
         {
-            return ([], $"the template {template} is neither in the cluster nor a local file\nStore it with 'fleetctl submit {template}'.");
+            return ([], $"the template {template} is neither in the cluster nor a local file\nStore it with {Hint.Of("submit", template)}.");
         }
 
         if (ranked.Skip(count).LastOrDefault(one => one.Requirements.IsSticky) is { } sticky)
@@ -99,7 +100,7 @@ public static class ScalePlan
 
     private static bool HoldsDeploymentBack(Job job, ClusterState state)
     {
-        bool isTested = state.Deployment is { IsRestoring: false } deployment
+        bool isTested = state.DeploymentOf(job.Name) is { IsRestoring: false } deployment
             && deployment.Batch.Any(step => step.Unit == job.Name && step.To == job.Unit.Hash);
         bool isUp = state.StateOf(job, job.TargetMachine)?.State.Activity.IsUp() == true;
         return isTested && isUp && !Readiness.IsPresumedHealthy(state, new(job.Name));

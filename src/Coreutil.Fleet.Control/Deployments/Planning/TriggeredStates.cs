@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 
@@ -6,7 +7,7 @@ namespace Coreutil.Fleet.Deployments.Planning;
 
 /// <summary>
 /// Gives a service the desired state of a new cluster when it gains or loses its timer, socket or path: loaded with one, and launched
-/// without. A state that a user has set stays.
+/// without. A state that a user has set stays. So does one whose change would run a command or take a site down.
 /// </summary>
 internal static class TriggeredStates
 {
@@ -20,12 +21,17 @@ internal static class TriggeredStates
 
         // A rollback launches a service again even if the new trigger stays.
         var relaunched = (undone?.Steps ?? []).Where(step => step.IsDemoting).Select(step => step.Unit).ToHashSet();
+        var units = scope.Proposal.UnitsAfter;
         foreach (var job in snapshot.Jobs.Values.Where(IsCandidate))
         {
             bool hasFile = scope.Files.ContainsKey(job.Name) || scope.Files.ContainsKey(job.Service);
             bool hasTrigger = after.Contains(job.Name);
             bool hasChanged = before.Contains(job.Name) != hasTrigger;
-            bool isDue = hasFile ? hasChanged || unsettled.Contains(job.Name) : hasChanged && hasTrigger;
+            var next = units[job.Name];
+
+            // A command that has lost its trigger earlier is launched when it becomes a service.
+            bool endsAsCommand = job.App is not null && !hasTrigger && IsCommand(job) && !IsCommand(next);
+            bool isDue = hasFile ? hasChanged || endsAsCommand || unsettled.Contains(job.Name) : hasChanged && hasTrigger;
             var wanted = hasTrigger && !relaunched.Contains(job.Name) ? TargetState.Loaded : TargetState.Launched;
             if (!isDue || job.TargetState == wanted)
             {
@@ -35,6 +41,15 @@ internal static class TriggeredStates
             if (job.IsStopped || job.IsSetByUser || !snapshot.WasDeployed(job))
             {
                 overrides.Remarks.Add(DescribeKept(job));
+            }
+            else if (wanted == TargetState.Launched && undone is null && IsCommand(next))
+            {
+                string start = Hint.Of("start", job.Name);
+                overrides.Remarks.Add($"{job.Name} is a command without a timer, socket or path, and does not run until {start}.");
+            }
+            else if (wanted == TargetState.Loaded && !next.Application.Routes.IsEmpty && !IsCommand(next))
+            {
+                overrides.Remarks.Add($"{job.Name} stays launched beside its timer, socket or path, because it has Route=.");
             }
             else if (wanted == TargetState.Loaded || undone is null || relaunched.Contains(job.Name))
             {
@@ -56,6 +71,9 @@ internal static class TriggeredStates
            where step.FromTarget is not null || (deployment.Plan.Undoes is not null && step is { From: null, Target: TargetState.Loaded })
            select step.Unit,
     ];
+
+    /// <summary>A job does not count, because <c>Once=true</c> asks for its run.</summary>
+    private static bool IsCommand(Job job) => job.Requirements.IsOneshot && !job.Application.IsJob;
 
     /// <summary>A socket is removed only after success, but until it stops it holds the port that its service now opens itself.</summary>
     private static void StopPrunedSockets(StepOverrides overrides, IEnumerable<Job> triggers)

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Data;
@@ -83,7 +84,7 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
             return false;
         }
 
-        if (next <= now && (state.Deployment is not null || !Readiness.IsHealthy(state, job)))
+        if (next <= now && (Conflicts.FindHolder([job.Name], state) is not null || !Readiness.IsHealthy(state, job)))
         {
             next += _startGrace;
         }
@@ -101,6 +102,11 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
         }
 
         var (run, _) = _planner.Plan(request);
-        return run is not null && _rules.FindRival(run) is null && _busyMachines.Add(run.To) ? run : null;
+        if (run is null || Conflicts.FindBlocker(new(run.Title, Claims.OfDataRun(run, state)), state) is not null)
+        {
+            return null;
+        }
+
+        return _busyMachines.Add(run.To) ? run : null;
     }
 }

@@ -24,6 +24,14 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
         return [.. recording.Changes];
     }
 
+    /// <summary>Returns the pinned units that must first be allowed on the new machine, if that is the step.</summary>
+    public (string Unit, Relocation Relocation)[] ListRelocations() =>
+    [
+        .. from job in _run.Units.Select(state.Jobs.GetValueOrDefault).OfType<Job>()
+           where _run.Current.Action == DataAction.Switch && !job.Requirements.IsMetBy(_run.To)
+           select (job.Name, new Relocation(job.Requirements.MachineId!, _run.To)),
+    ];
+
     /// <summary>Returns the changed records. The one with the run comes last.</summary>
     public BackupRecord[] ListRecords(DataResult result)
     {
@@ -116,7 +124,7 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
                 return isOfRun || use.Role != DataRole.Owner ? use with { Standing = DataStanding.Current, IsSuperseded = false } : use;
             }
 
-            if (use.Machine == _run.From)
+            if (use.Machine == _run.From && !use.IsSpread)
             {
                 return use with { Standing = DataStanding.Older, IsSuperseded = true };
             }

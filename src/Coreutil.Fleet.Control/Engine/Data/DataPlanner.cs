@@ -94,7 +94,15 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
             return (null, tie);
         }
 
-        string? to = stays ? from : request.MachineId ?? Moves.Board.Choose(group[0].Service, Resources.Sum(group), Takes)?.Id;
+        // A pin gives way to a named destination, and to the loss of its machine. A drain leaves it as it is.
+        string? to = stays ? from : request.MachineId ?? Choose();
+        bool mayUnpin = request.MachineId is not null || (request.Kind == DataRunKind.Restore && to is null);
+        if (mayUnpin && state.Machines.Values.All(one => one.IsEngineDisabled || one.Revision >= Revisions.Release06))
+        {
+            group = [.. group.Select(one => WithoutPin(one, request))];
+            to ??= Choose();
+        }
+
         if (to is null)
         {
             var others = state.Machines.Keys.Except(request.Leave).Take(MostNamedMachines);
@@ -122,6 +130,8 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
         bool IsRestored(Job one) => request.Kind == DataRunKind.Restore && one.Name == job.Name;
 
         string? WhyNot(string id) => _rules.WhyNoTarget(request, owners, id) ?? (stays ? null : FindObstacle(group, id));
+
+        string? Choose() => Moves.Board.Choose(group[0].Service, Resources.Sum(group), Takes)?.Id;
 
         bool Takes(MachineState machine) => !request.Leave.Contains(machine.Id) && WhyNot(machine.Id) is null;
     }
@@ -168,6 +178,14 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
     }
 
     private static Job WithoutPeers(Job job) => job with { Requirements = job.Requirements with { Peers = [] } };
+
+    /// <summary>A pin may keep secrets from the workers, so only a user who names one sends the unit there.</summary>
+    private Job WithoutPin(Job job, DataRequest request)
+    {
+        var own = job.Requirements;
+        bool avoidsWorkers = own.MachineId is not null && request.MachineId is null && state.Machines.Values.Any(one => one.IsMember);
+        return job with { Requirements = own with { MachineId = null, NeedsMember = own.NeedsMember || avoidsWorkers } };
+    }
 
     private string? FindObstacle(ImmutableArray<Job> group, string machineId)
     {

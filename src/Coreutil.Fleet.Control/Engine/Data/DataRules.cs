@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 
@@ -25,8 +25,8 @@ internal sealed class DataRules(ClusterState state)
             bool isCovered = PlacesOf(job) is [_, ..] places && places.All(place => place.Parents.Prepend(place).Any(covered.Contains));
             if ((job.Requirements.IsSticky || job.Name == request.Unit) && (!isCovered || job.Application.KeepsImageVolumes))
             {
-                string units = string.Join(' ', group.Select(one => one.Name));
-                string otherwise = request.Kind == DataRunKind.Restore ? $"; if it is lost, first run 'fleetctl unload {units}'" : "";
+                string unload = Hint.Of("unload", group.Select(one => one.Name));
+                string otherwise = request.Kind == DataRunKind.Restore ? $"; if it is lost, first run {unload}" : "";
                 var (lack, advice) = DescribeLack(job);
                 return $"{subject} {lack}, so its data cannot move: {advice}{otherwise}";
             }
@@ -70,7 +70,7 @@ internal sealed class DataRules(ClusterState state)
         }
 
         bool isAway = job.TargetMachine is { } machineId && DataView.Of(job, state).Any(view => view.IsAwayOn(machineId));
-        return isAway ? $"{job.Name} is not on its current copy: choose one with 'fleetctl data use {job.Name} MACHINE'" : null;
+        return isAway ? $"{job.Name} is not on its current copy: choose one with {Hint.Of("data use", job.Name, "MACHINE")}" : null;
     }
 
     public string? WhyUnreachable(DataRequest request, Job job, string? home)
@@ -82,13 +82,20 @@ internal sealed class DataRules(ClusterState state)
 
         if (home is null)
         {
-            return $"{job.Name} has no data yet: start it, or run 'fleetctl data restore {job.Name}'";
+            string otherwise = SecretOf(job, source: null) is null ? "" : $", or run {Hint.Of("data restore", job.Name)}";
+            return $"{job.Name} has no data yet: start it{otherwise}";
         }
 
-        return state.HasAgent(home)
-            ? null
-            : $"the data of {job.Name} is on {Label(home)}, and {DataTexts.WhyAbsent(home)}: "
-                + $"bring it back, or run 'fleetctl data restore {job.Name}'";
+        if (state.HasAgent(home))
+        {
+            return null;
+        }
+
+        string restore = WhyMayStillRun(request with { IsForced = false }, FormerDisk.MachineOf(home)) is null
+            ? $"run {Hint.Of("data restore", job.Name)}"
+            : $"switch it off and run {Hint.Of("data restore --force", job.Name)}";
+        string advice = SecretOf(job, source: null) is null ? $"see {Hint.Of("why", job.Name)}" : restore;
+        return $"the data of {job.Name} is on {Label(home)}, and {DataTexts.WhyAbsent(home)}: bring it back, or {advice}";
     }
 
     /// <summary>A machine that is only cut off goes on with its copy, unless it has a fence. A user vouches for a forgotten one.</summary>
@@ -106,7 +113,7 @@ internal sealed class DataRules(ClusterState state)
     {
         var older = state.Machines.Values.FirstOrDefault(one => one is { IsEngineDisabled: false, Revision: < Revisions.Release05 });
         return older is null
-            ? OperationRules.WhyBusy(state)
+            ? null
             : $"{Label(older.Id)} can become the engine, and has {Revisions.Describe(older.Revision)}: upgrade it first";
     }
 
@@ -153,10 +160,6 @@ internal sealed class DataRules(ClusterState state)
         request.Options != DataOptions.None && state.Machines[machineId].Revision is < Revisions.Release06 and var revision
             ? $"it has {Revisions.Describe(revision)}, which lacks this option: upgrade it"
             : null;
-
-    /// <summary>Runs with a common unit take turns.</summary>
-    public DataRun? FindRival(DataRun run) =>
-        state.DataRuns.FirstOrDefault(other => other.Request.Id != run.Request.Id && other.Units.Intersect(run.Units).Any());
 
     private DataPlace? FindSharedWithSource(DataRequest request, string machineId)
     {

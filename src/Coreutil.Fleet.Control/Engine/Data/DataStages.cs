@@ -2,8 +2,10 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Data;
@@ -93,14 +95,15 @@ internal sealed class DataStages(DataRun run, ClusterState state)
             return $"{changed.Unit} or the place of its data has changed meanwhile";
         }
 
-        return run.StopsUnits ? OperationRules.WhyBusy(state) : null;
+        // Only an older fleetd begins a deployment that has the same units.
+        return Conflicts.FindDeployment(Claims.OfDataRun(run, state), state.Deployments)?.ToString();
     }
 
     private bool HasChanged(DataStep step) =>
         !state.Jobs.TryGetValue(step.Unit, out var job) || !DataRules.KeysOf(job).SequenceEqual(step.Data)
         || _rules.HomeOf(job) != run.From;
 
-    /// <summary>Two requests for tied units can be stored at the same moment. The one that is further, or older, goes first.</summary>
+    /// <summary>The engine and a user can store runs for tied units at once. The one that is further, or older, goes first.</summary>
     private string? WhyNotYet(BackupRecord record)
     {
         if (run.Done > 0)
@@ -113,7 +116,8 @@ internal sealed class DataStages(DataRun run, ClusterState state)
             return $"{_rules.Label(open.Machine)} is cleaning up after an earlier run";
         }
 
-        return _rules.FindRival(run) is { } rival && GoesFirst(rival) ? $"{rival.Title} is under way" : null;
+        var earlier = state.DataRuns.Where(other => other.Request.Id != run.Request.Id && GoesFirst(other));
+        return Conflicts.FindRun(Claims.OfDataRun(run, state), earlier, state) is { } rival ? $"{rival.Title} is under way" : null;
 
         bool GoesFirst(DataRun other) => other.Done > 0 || other.Time < run.Time;
     }
@@ -181,7 +185,7 @@ internal sealed class DataStages(DataRun run, ClusterState state)
 
         if (run.Units.SelectMany(state.HoldersOf).FirstOrDefault(state.Late.Contains) is { } late)
         {
-            string reason = $"{_rules.Label(late)} holds its units: if it is off, run 'fleetctl forget-machine {late}'";
+            string reason = $"{_rules.Label(late)} holds its units: if it is off, run {Hint.Of("forget-machine", late)}";
             return new DataVerdict.Wait(reason, timeout);
         }
 

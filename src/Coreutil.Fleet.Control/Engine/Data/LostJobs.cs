@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 
@@ -43,7 +44,7 @@ internal static class LostJobs
     [
         .. from job in state.Jobs.Values
            where job.OnlyRun is { Result: RunResult.Succeeded, IsSkipped: false } run && isLost(job, run)
-           select $"{job.Name} counts as done, but this copy may lack its work: 'fleetctl restart {job.Name}' repeats it",
+           select $"{job.Name} counts as done, but this copy may lack its work: {Hint.Of("restart", job.Name)} repeats it",
     ];
 
     private static bool Needs(Job job, string unit) =>

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Moves;
@@ -23,13 +25,13 @@ public static class Drains
     public static (Move? Move, ImmutableSortedDictionary<string, string> Held) Next(ClusterState state)
     {
         var held = RegistrySnapshot.Sorted<string>();
-        if (state.Drains.IsEmpty || state.Move is not null || state.Deployment is not null || state.IsSettling)
+        if (state.Drains.IsEmpty || state.Move is not null || state.IsSettling)
         {
             return (null, held);
         }
 
         var rule = new StopRule(state);
-        foreach (var move in Plan(state, rule).Moves)
+        foreach (var move in Plan(state, rule).Moves.Where(one => Conflicts.FindHolder(one.Units, state) is null))
         {
             if (MoveStages.WhyNot(move, state, rule) is not { } reason)
             {
@@ -53,6 +55,26 @@ public static class Drains
         return states.FirstOrDefault(copy => board.UnitsOn(copy.MachineId).All(job => job.Name != copy.UnitName))?.UnitName;
     }
 
+    /// <summary>Names each site that is down while the machines of these units are off. Returns null if there is none.</summary>
+    public static string[]? FindOutages(ClusterState state, IEnumerable<Stay> stays)
+    {
+        var staying = stays.Where(stay => stay.IsMeant).Select(stay => stay.Unit).ToHashSet();
+        var services = state.Jobs.Values.Where(job => job is { TargetState: TargetState.Launched, RunsOnce: false })
+            .ToLookup(job => job.Service);
+        string[] outages =
+        [
+            .. from job in services.Select(instances => instances.First())
+               from route in job.Application.Routes.Take(1)
+               let needed = Dependents.Of(job.Service, NeedsOf).Prepend(job.Service)
+               from service in needed.Where(one => services[one].All(unit => staying.Contains(unit.Name))).Take(1)
+               select $"{route} needs {service}, which stays, so the site is down while that machine is off",
+        ];
+        return outages.Length == 0 ? null : outages;
+
+        IEnumerable<string> NeedsOf(string service) =>
+            Dependency.UnitsOf(services[service].First(), DependencyKinds.Essential).Select(Instance.ServiceOf).Where(services.Contains);
+    }
+
     /// <summary>The reason why no other move begins at present.</summary>
     public static string? WhyNoNextMove(ClusterState state)
     {
@@ -61,7 +83,9 @@ public static class Drains
             return MoveStages.WhyOpen(move, state);
         }
 
-        return OperationRules.WhyBusy(state) ?? Next(state).Held.Values.FirstOrDefault();
+        var planned = state.Deployments.IsEmpty ? [] : Plan(state).Moves;
+        var holder = planned.Select(one => Conflicts.FindHolder(one.Units, state)).FirstOrDefault(found => found is not null);
+        return holder?.ToString() ?? Next(state).Held.Values.FirstOrDefault();
     }
 
     /// <summary>Returns the part that the drain of its machine plays for a unit, or null.</summary>

@@ -2,6 +2,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Moves;
@@ -34,7 +35,7 @@ internal static class MoveAdmission
         var planner = new MovePlanner(state);
         var group = planner.Board.GroupsOn(move.From).FirstOrDefault(jobs => jobs.Select(job => job.Name).SequenceEqual(move.Units));
         bool isEnded = move.IsDrain && state.Drains.GetValueOrDefault(move.From) is not { Failure: null };
-        if (isEnded || group.IsDefault || state.Deployment is not null || planner.WhyFixed(group) is not null)
+        if (isEnded || group.IsDefault || Conflicts.FindHolder(move.Units, state) is not null || planner.WhyFixed(group) is not null)
         {
             return null;
         }

@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 
@@ -56,7 +58,7 @@ internal static class Repairs
         string from = job.TargetMachine!;
         var planner = new MovePlanner(state);
         var group = planner.Board.GroupsOn(from).First(members => members.Any(member => member.Name == job.Name));
-        if ((planner.WhyFixed(group) ?? planner.WhyBusy(group) ?? WhyBusy(state)) is { } hindrance)
+        if ((planner.WhyFixed(group) ?? planner.WhyBusy(group) ?? WhyBusy(group, state)) is { } hindrance)
         {
             return (null, hindrance);
         }
@@ -115,9 +117,9 @@ internal static class Repairs
         bool IsWell(Job other) => Readiness.IsHealthy(state, other) && state.StateOf(other, other.TargetMachine)?.Failures == 0;
     }
 
-    private static string? WhyBusy(ClusterState state) => state switch
+    private static string? WhyBusy(ImmutableArray<Job> group, ClusterState state) => state switch
     {
-        { Deployment: { } deployment } => $"deployment {deployment.Number} is under way",
+        _ when Conflicts.FindHolder(group.Select(job => job.Name), state) is { } holder => $"{holder.Title} is under way",
         { Move: not null } => "another unit is being moved",
         { IsSettling: true } => "the registry has lost its data",
         _ => null,

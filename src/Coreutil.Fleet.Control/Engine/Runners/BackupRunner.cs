@@ -80,6 +80,11 @@ internal sealed class BackupRunner(IRegistry registry, TimeProvider time)
     /// <summary>The step ends only in a pass that finds all records of data as they should be.</summary>
     private async Task<ulong> WriteAsync(DataOutcome outcome, DataResult result, CancellationToken cancel)
     {
+        if (outcome.ListRelocations() is [_, ..] pinned)
+        {
+            return (await Task.WhenAll(pinned.Select(one => registry.RelocateAsync(one.Unit, one.Relocation, cancel)))).Max();
+        }
+
         if (outcome.ListSwitches() is [_, ..] switches)
         {
             return (await Task.WhenAll(switches.Select(change => registry.ChangeDataAsync(change, cancel)))).Max();

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
 
@@ -21,11 +22,15 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             pass.Add(cancel => ChangeExtraAsync(leftover, cancel));
         }
 
-        if (pass.State.Deployment is not { } deployment)
+        // The API of an older fleetd sees only the last deployment, so it may have begun one that has to wait.
+        foreach (var deployment in pass.State.Deployments.Where(one => Conflicts.FindEarlier(one, pass.State) is null))
         {
-            return;
+            Continue(deployment, pass);
         }
+    }
 
+    private void Continue(Deployment deployment, OperationPass pass)
+    {
         pass.IsBusy = true;
         var rollout = new Rollout(deployment, pass.State);
         if (ApplyTimes(rollout.Next(), deployment, pass) is { } action)
@@ -47,10 +52,11 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         int remaining = deployment.Plan.Removals.Count(removal => pass.State.Jobs.ContainsKey(removal.Unit));
 
         // Nor have extra instances, whose time must not be spent on the downloads before them.
-        string extras = string.Join(' ', pass.Index.Extras.Select(name => pass.State.Jobs[name].Unit.Hash));
-        var inStage = pass.Measure("progress", (deployment.Number, deployment.Progress, isWaitingForMove, isDraining, remaining, extras));
+        var own = pass.Index.Extras.Select(name => pass.State.Jobs[name]).Where(job => job.Requirements.ExtraOf == deployment.Number);
+        string extras = string.Join(' ', own.Select(job => job.Unit.Hash));
+        var inStage = pass.Measure($"progress {deployment.Number}", (deployment.Progress, isWaitingForMove, isDraining, remaining, extras));
         bool isLate = inStage >= (isDraining ? timeout + ServiceSettings.LongestDrain : timeout) && !isWaitingForMove;
-        var steady = pass.Measure("action", (deployment.Number, action));
+        var steady = pass.Measure($"action {deployment.Number}", action);
         return action switch
         {
             RolloutAction.Advance advance when steady < advance.After => null,
@@ -156,6 +162,13 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         foreach (var secret in plan.AllSecrets)
         {
             await registry.SetCurrentSecretAsync(phase == OperationPhase.Done ? secret.To : secret.From, cancel);
+        }
+
+        // After a halt, units may still have these values.
+        foreach (var first in phase == OperationPhase.Halted ? [] : plan.NewSecrets ?? [])
+        {
+            bool isDone = phase == OperationPhase.Done;
+            await (isDone ? registry.SetCurrentSecretAsync(first, cancel) : registry.RemoveSecretAsync(first.Name, cancel));
         }
 
         foreach (var step in plan.Steps.Where(step => state.Jobs.ContainsKey(step.Unit)))

@@ -1,6 +1,6 @@
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Runners;
@@ -21,17 +21,17 @@ internal static class RebalanceOperation
             return OperationStages.Finish(operation);
         }
 
-        if (OperationRules.WhyBusy(state) is { } busy)
-        {
-            return new OperationAction.Wait(new(ReasonCode.Conflict, busy), limits.Timeout);
-        }
-
         string[] moved = [.. operation.Finished.SelectMany(step => step.Units)];
         var next = new Rebalancer(state, limits, moved).Plan(isNow: true).FirstOrDefault();
         next ??= new Rebalancer(state, limits, moved).Plan().FirstOrDefault();
         if (next is null)
         {
             return OperationStages.Finish(operation);
+        }
+
+        if (Conflicts.FindHolder(next.Units, state) is { } holder)
+        {
+            return new OperationAction.Wait(new(ReasonCode.Conflict, $"{holder}"), limits.Timeout);
         }
 
         if (MoveStages.WhyNot(next, state, new(state)) is { } obstacle)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -137,7 +138,7 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
     {
         if ((step.Machine ?? job.TargetMachine) is not { } machineId)
         {
-            string text = $"{job.Name} has no machine: see 'fleetctl why {job.Name}'";
+            string text = $"{job.Name} has no machine: see {Hint.Of("why", job.Name)}";
             return Schedule.HasNoPlace(job, state, new(state)) ? Halt(ReasonCode.NoMachine, text) : Wait(ReasonCode.NoMachine, text);
         }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -164,6 +165,6 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
             return new(new(ReasonCode.UnitFailed, $"{job.Name} is not running", job.Name, machineId), _startTimeout);
         }
 
-        return new(new(ReasonCode.NotHealthy, $"{job.Name} {trouble ?? "is not launched yet"}: see 'fleetctl why {job.Name}'"));
+        return new(new(ReasonCode.NotHealthy, $"{job.Name} {trouble ?? "is not launched yet"}: see {Hint.Of("why", job.Name)}"));
     }
 }

@@ -1,6 +1,4 @@
 using System.Security.Cryptography;
-using Coreutil.Core.Files;
-using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -57,24 +55,6 @@ public static class CertificateRules
 
     /// <summary>After a day a new order may replace the stored one, so an order that is stuck at the CA blocks no host for good.</summary>
     public static bool HasRecentOrder(CertificateRecord record, DateTimeOffset now) => now - record.Order?.Time < TimeSpan.FromDays(1);
-
-    /// <summary>Returns why a new value of a secret cannot serve the hosts that use it as their certificate, or null.</summary>
-    public static string? WhyUnusable(string secret, byte[] value, RegistrySnapshot snapshot, DateTimeOffset now)
-    {
-        try
-        {
-            foreach (var host in new RoutingTable(snapshot).FindSecureHosts().Where(host => host.Value == secret))
-            {
-                Judge(TextFile.Decode(value, secret).Text, host.Key, $"the new value of RouteCertificate={secret}", now);
-            }
-
-            return null;
-        }
-        catch (InvalidDataException unusable)
-        {
-            return $"{unusable.Message}: correct it, or set it under another name";
-        }
-    }
 
     /// <summary>Returns a record without its secret.</summary>
     /// <param name="what">Names the text in a message.</param>

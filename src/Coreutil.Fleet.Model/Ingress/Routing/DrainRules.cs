@@ -26,7 +26,7 @@ public static class DrainRules
     {
         if (!snapshot.Jobs.TryGetValue(unit, out var job))
         {
-            return isExtra || IsRemovedByDeployment(snapshot, unit) || IsRemovedByScale(snapshot, unit, begun);
+            return isExtra || snapshot.OpenDeployments.Any(one => Removes(one, unit)) || IsRemovedByScale(snapshot, unit, begun);
         }
 
         // The copy on a machine that was lost must not go on beside its replacement.
@@ -55,13 +55,8 @@ public static class DrainRules
            select state.UnitName,
     ];
 
-    private static bool IsRemovedByDeployment(RegistrySnapshot snapshot, string unit)
+    private static bool Removes(Deployment deployment, string unit)
     {
-        if (snapshot.Deployments.Values.LastOrDefault() is not { Progress.IsOver: false } deployment)
-        {
-            return false;
-        }
-
         bool isPruned = deployment.Progress.IsCommitted && deployment.Plan.Removals.Any(removal => removal.Unit == unit);
         bool isUndone = deployment.IsRestoring && deployment.Plan.Steps.Any(step => step.Unit == unit && step.From is null);
         return isPruned || isUndone;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Proxy.Sites;
@@ -14,12 +15,15 @@ public sealed class RoutePasswords(ISecretSource secrets)
     /// <summary>It stays the same object until a value changes.</summary>
     public ImmutableDictionary<SecretVersion, string> Opened { get; private set; } = [];
 
-    /// <summary>Returns why a new value of a secret cannot serve the routes that use it, or null. An empty one closes them.</summary>
-    public static string? WhyUnusable(string secret, byte[] value, RegistrySnapshot snapshot)
+    /// <summary>Returns why a value may not be meant, or null. The text continues a sentence that begins with the secret.</summary>
+    /// <exception cref="InvalidDataException">A line is invalid.</exception>
+    public static string? Check(byte[] value) => new UserList(Decode(value)) switch
     {
-        bool isUsed = snapshot.Jobs.Values.Any(job => job.Application.Site.Password == secret);
-        return isUsed && new UserList(Decode(value)).Error is { } error ? $"in the new value of RoutePassword={secret}, {error}" : null;
-    }
+        { Error: { } error } => throw new InvalidDataException(error),
+        { IsEmpty: true } => "has no line with USER:PASSWORD, so the site is closed to everybody",
+        { HasBlankAtColon: true } => "has a blank beside a colon, which is a part of the name or the password",
+        _ => null,
+    };
 
     public async Task OpenAsync(RoutingTable table, CancellationToken cancel)
     {
@@ -53,7 +57,7 @@ public sealed class RoutePasswords(ISecretSource secrets)
         }
 
         var users = new UserList(text);
-        string error = $"in the secret {secret}, {users.Error ?? "no line has USER:PASSWORD"}: run 'fleetctl secret set {secret}'";
+        string error = $"in the secret {secret}, {users.Error ?? "no line has USER:PASSWORD"}: run {Hint.Of("secret set", secret)}";
         return (text, users.IsEmpty ? error : null);
     }
 

@@ -41,6 +41,22 @@ public sealed record DataUse(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Stamp { get; init; }
 
+    /// <summary>The unit's directory only lies above or below a sticky one's, and the unit does not follow that data.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSpread { get; init; }
+
+    /// <summary>No unit has had this copy before, so its machine looks for files before it loads this one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsFirst { get; init; }
+
+    /// <summary>The machine has found files then, so somebody has put them there.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HadFiles { get; init; }
+
+    /// <summary>The application has this volume without its prefix, as after an adoption.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool KeepsName { get; init; }
+
     /// <summary>The unit started here although its data was elsewhere, and no user has chosen between the copies since.</summary>
     [JsonIgnore]
     public bool IsUnchosen => Standing is DataStanding.BegunEmpty or DataStanding.BegunOlder;

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Registry.Data;
 
@@ -38,6 +39,12 @@ public sealed record DataRequest(string Id, DataRunKind Kind, string Unit)
     [JsonIgnore]
     public string Verb => Options.Path is null ? $"data {Kind.ToString().ToLowerInvariant()}" : "data restore --path";
 
+    [JsonIgnore]
+    public string Title => Hint.Of(Verb, Unit);
+
+    [JsonIgnore]
+    public bool StopsUnits => Kind is DataRunKind.Restore or DataRunKind.Move;
+
     /// <summary>True if the run of the other request does what this one asks. A backup must begin after its request.</summary>
     public bool Continues(DataRequest other) => Kind != DataRunKind.Backup
         && Leave.All(other.Leave.Contains) && Options == other.Options
@@ -71,10 +78,10 @@ public sealed record DataRun(DataRequest Request, DateTimeOffset Time, string[] 
     public DataStep Current => Steps[Done];
 
     [JsonIgnore]
-    public bool StopsUnits => Request.Kind is DataRunKind.Restore or DataRunKind.Move;
+    public bool StopsUnits => Request.StopsUnits;
 
     [JsonIgnore]
-    public string Title => $"'fleetctl {Request.Verb} {Request.Unit}'";
+    public string Title => Request.Title;
 
     [JsonIgnore]
     public bool IsWhole => (uint)Done <= Steps.Length && !Steps.Contains(null) && !Units.Concat(Healthy).Contains(null);

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Messages;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -14,7 +15,20 @@ internal static class ApiReply
         return http.Response.Body.WriteAsync(body, http.RequestAborted).AsTask();
     }
 
-    public static Task RefuseAsync(HttpContext http, int status, string message = "") => WriteJsonAsync(http, status, FleetJson.Error(status, message));
+    /// <param name="code">The <see cref="ErrorCode"/>, if the status and the route do not tell it.</param>
+    public static Task RefuseAsync(HttpContext http, int status, string message = "", string? code = null) =>
+        WriteJsonAsync(http, status, FleetJson.Error(status, message, message.Length == 0 ? null : code ?? CodeOf(http.Request, status)));
+
+    public static Task RefuseAsync(HttpContext http, FleetApiException refused)
+    {
+        if (refused.IsBusy)
+        {
+            http.Response.Headers.RetryAfter = "1";
+        }
+
+        const int Status = StatusCodes.Status409Conflict;
+        return WriteJsonAsync(http, Status, FleetJson.Error(Status, refused.Message, refused.Code, refused.Blocker));
+    }
 
     /// <summary>Success without a body.</summary>
     public static Task WriteStatusAsync(HttpContext http, int status)
@@ -53,5 +67,22 @@ internal static class ApiReply
 
         await RefuseAsync(http, StatusCodes.Status400BadRequest, refusal);
         return null;
+    }
+
+    /// <summary>Returns null for an answer that upstream fleet gives too.</summary>
+    private static string? CodeOf(HttpRequest request, int status)
+    {
+        bool isOwnRoute = FleetApi.ResourceOf(request.Path.Value ?? "") is [['x', '-', ..], ..];
+        return status switch
+        {
+            StatusCodes.Status403Forbidden => ErrorCode.Forbidden,
+            StatusCodes.Status413PayloadTooLarge or StatusCodes.Status429TooManyRequests => ErrorCode.TooMany,
+            StatusCodes.Status500InternalServerError => ErrorCode.Internal,
+            _ when !isOwnRoute => null,
+            StatusCodes.Status404NotFound => ErrorCode.NotFound,
+            StatusCodes.Status409Conflict => ErrorCode.Conflict,
+            > StatusCodes.Status500InternalServerError => ErrorCode.Unavailable,
+            _ => ErrorCode.Invalid,
+        };
     }
 }

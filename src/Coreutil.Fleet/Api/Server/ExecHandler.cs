@@ -6,6 +6,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;
@@ -63,7 +64,7 @@ internal sealed class ExecHandler(
         if (registry.Snapshot.Machines.GetValueOrDefault(where) is { } old && old.Revision < needed)
         {
             string reason = $"Machine({where}) has {Revisions.Describe(old.Revision)}, which is too old for {feature}";
-            return ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, $"{reason}: upgrade it, or use 'fleetctl ssh'");
+            return ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, $"{reason}: upgrade it, or use 'fleetctl ssh'", ErrorCode.TooOld);
         }
 
         return action == Forward

@@ -1,6 +1,7 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -23,21 +24,6 @@ internal sealed record FleetApiParts(
 /// </summary>
 internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task<bool>> isAvailable, ILogger log)
 {
-    private readonly OperationsHandler _operations = new(
-        parts.Registry,
-        new RegistryOperations(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System)
-        {
-            Files = parts.Uploads,
-        },
-        new RegistrySecrets(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), parts.Key, TimeProvider.System),
-        new RegistryData(parts.Registry, _ => Task.FromResult(parts.Registry.Snapshot), TimeProvider.System)
-        {
-            HasFilesAsync = parts.DataFiles.HasFilesAsync,
-        })
-    {
-        Alerts = parts.Alerts,
-    };
-
     private readonly Turns _planners = new();
     private readonly Turns _readOnlyPlanners = new();
 
@@ -54,6 +40,10 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
         {
             log.ClientLeft(http.Request.Path);
+        }
+        catch (FleetApiException refused) when (!http.Response.HasStarted && refused.Code != ErrorCode.RegistryError)
+        {
+            await ApiReply.RefuseAsync(http, refused);
         }
 #pragma warning disable CA1031 // The boundary of a request: a bug ends only this request, and the client gets the cause.
         catch (Exception failure) when (!http.Response.HasStarted && failure is not OperationCanceledException)
@@ -118,7 +108,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             parts.LocalSurvey.HasAsync(unit, http.Request.Query["machineID"].ToString(), http.RequestAborted);
     }
 
-    private static string[]? ResourceOf(string path) => path.Split('/') switch
+    internal static string[]? ResourceOf(string path) => path.Split('/') switch
     {
         ["", "fleet", "v1", .. var resource] => resource,
         ["", "v1-alpha", .. var resource] => resource,
@@ -143,13 +133,14 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
         {
             ["machines"] => parts.Reads.AnswerMachinesAsync(http),
             ["units"] => parts.Units.AnswerListAsync(http),
-            ["units", { Length: > 0 } name] => parts.Units.AnswerUnitAsync(http, name),
+            ["units", { Length: > 0 } name] => parts.Units.AnswerUnitAsync(http, name, OperationsOf(http)),
             ["state"] => parts.Reads.AnswerStatesAsync(http),
             ["state", { Length: > 0 } name] => parts.Reads.AnswerStateAsync(http, name),
             ["discovery"] => DiscoveryDocument.AnswerAsync(http),
             ["x-overview"] => parts.Overview.AnswerAsync(http, isStream: false),
             ["x-overview", "stream"] => parts.Overview.AnswerAsync(http, isStream: true),
-            ["x-units", { Length: > 0 } name, ("start" or "stop") and var what] => parts.Units.SwitchAsync(http, name, isStart: what == "start"),
+            ["x-units", { Length: > 0 } name, ("start" or "stop") and var what] =>
+                parts.Units.SwitchAsync(http, name, isStart: what == "start", OperationsOf(http)),
             ["x-units", { Length: > 0 } name, ("status" or "journal" or "restart") and var what] => parts.Local.AnswerAsync(http, name, what),
             ["x-units", { Length: > 0 } name, "departure"] => parts.Local.AnswerDepartureAsync(http, name),
             ["x-units", { Length: > 0 } name, ("exec" or "forward") and var what] => parts.Exec.AnswerAsync(http, name, what),
@@ -158,20 +149,41 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-images"] => parts.Images.AnswerAsync(http),
             ["x-data", "sizes"] => parts.DataFiles.AnswerSizesAsync(http),
             ["x-data", "presence"] => parts.DataFiles.AnswerPresenceAsync(http),
-            ["x-data", ..] words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+            ["x-data", ..] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-usage"] => parts.Usage.AnswerAsync(http),
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
-            ["x-apps" or "x-admission" or "x-alerts"] words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+            ["x-apps" or "x-admission" or "x-alerts"] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
             ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]
-                words => PlanAsync(http, () => _operations.AnswerAsync(http, words)),
+                words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-given", var name, var id] => parts.Given.AnswerAsync(http, new(name, id)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),
         };
     }
+
+    private Task AnswerOperationAsync(HttpContext http, string[] path)
+    {
+        var operations = OperationsOf(http);
+        var secrets = new RegistrySecrets(parts.Registry, ReadAsync, parts.Key, TimeProvider.System) { Requester = operations.Requester };
+        var data = new RegistryData(parts.Registry, ReadAsync, TimeProvider.System)
+        {
+            HasFilesAsync = parts.DataFiles.HasFilesAsync,
+            Requester = operations.Requester,
+        };
+        return new OperationsHandler(parts.Registry, operations, secrets, data) { Alerts = parts.Alerts }.AnswerAsync(http, path);
+    }
+
+    private RegistryOperations OperationsOf(HttpContext http)
+    {
+        string ticket = http.Request.Headers[Requester.TicketHeader].ToString();
+        var requester = new Requester(http.Features.Get<Caller>()?.Name, ClientId.WhyInvalid(ticket) is null ? ticket : null);
+        return new(parts.Registry, ReadAsync, TimeProvider.System) { Files = parts.Uploads, Key = parts.Key, Requester = requester };
+    }
+
+    private Task<RegistrySnapshot> ReadAsync(CancellationToken cancel) => Task.FromResult(parts.Registry.Snapshot);
 
     /// <summary>
     /// Computes one answer about the whole cluster at a time, so that many requests cannot take the threads from the heartbeat. The turn ends when the

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
+using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -35,8 +37,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
                 ("POST", ["x-deployments", var number, "abort"]) => await Recorded().AbortAsync(Number(number), cancel),
                 ("GET", ["x-deployments", var number, "texts"]) => await operations.ReadTextsAsync(Number(number), cancel),
-                ("POST", ["x-admission"]) =>
-                    await WithBodyAsync(http, json.AdmissionRequest, (request, _) => Task.FromResult(request.Judge(registry.Snapshot))),
+                ("POST", ["x-admission"]) => await WithBodyAsync(http, json.AdmissionRequest, operations.JudgeAsync),
                 ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
                 ("GET", ["x-changes"]) => await operations.ListChangesAsync(cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),
@@ -73,12 +74,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
         }
         catch (FleetApiException refused)
         {
-            if (refused.IsBusy)
-            {
-                http.Response.Headers.RetryAfter = "1";
-            }
-
-            await ApiReply.RefuseAsync(http, StatusCodes.Status409Conflict, refused.Message);
+            await ApiReply.RefuseAsync(http, refused);
         }
 
         async Task<object> BeginAsync(OperationRequest request, CancellationToken stop) =>
@@ -128,8 +124,31 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
             return await call(usual, http.RequestAborted);
         }
 
-        var (request, refusal) = await RequestJson.ReadAsync(http, body => body.Deserialize(type) ?? throw new JsonException("it is null"));
+        var (request, refusal) = await RequestJson.ReadAsync(http, body => Read(body, type) ?? throw new JsonException("it is null"));
         return request is null ? refusal! : await call(request, http.RequestAborted);
+    }
+
+    /// <summary>Other unknown members are ignored, but a request for a dry run must never change anything.</summary>
+    private static T? Read<T>(JsonElement body, JsonTypeInfo<T> type)
+    {
+        const string DryRun = "isDryRun";
+        bool isDryRun = body.ValueKind == JsonValueKind.Object && body.EnumerateObject().Any(AsksForDryRun);
+        if (!isDryRun || typeof(T) == typeof(AdmissionRequest))
+        {
+            return body.Deserialize(type);
+        }
+
+        var members = new JsonObject();
+        foreach (var member in body.EnumerateObject())
+        {
+            members[member.Name] = JsonNode.Parse(member.Value.GetRawText());
+        }
+
+        members[DryRun] = type.Properties.Any(known => known.Name == DryRun) ? true : throw new JsonException("this route has no dry run");
+        return members.Deserialize(type);
+
+        static bool AsksForDryRun(JsonProperty member) =>
+            member is { Name: "dryRun" or DryRun, Value.ValueKind: not JsonValueKind.Null } && member.Value.GetBoolean();
     }
 
     private static int Number(string? text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : 0;

@@ -41,10 +41,10 @@ internal sealed class RecordedOperations(
     }
 
     public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel) =>
-        RecordAnswer(request, await operations.DeployAsync(request, caller.Name, cancel));
+        RecordAnswer(request, await operations.DeployAsync(request, cancel));
 
     public async Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel) =>
-        RecordAnswer(request, await operations.RollBackAsync(request, caller.Name, cancel));
+        RecordAnswer(request, await operations.RollBackAsync(request, cancel));
 
     private Deployment RecordAnswer(DeployRequest request, Deployment deployment)
     {
@@ -132,7 +132,12 @@ internal sealed class RecordedOperations(
 
     public async Task<Deployment> SetSecretsAsync(SecretsRequest request, CancellationToken cancel)
     {
-        var deployment = await secrets.SetSecretsAsync(request, caller.Name, cancel);
+        var deployment = await secrets.SetSecretsAsync(request, cancel);
+        if (request.IsDryRun)
+        {
+            return deployment;
+        }
+
         var unchanged = deployment.Plan.AllSecrets.Where(change => change.From == change.To).Select(change => change.To.Name);
         foreach (string name in request.Values.Keys.Except(unchanged))
         {

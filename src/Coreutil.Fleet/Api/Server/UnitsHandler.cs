@@ -1,7 +1,6 @@
 using System.Net.Http.Headers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
@@ -10,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>Serves <c>/units</c> and <c>/units/NAME</c>.</summary>
-internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int tokenLimit, ILogger log)
+internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger log)
 {
     public async Task AnswerListAsync(HttpContext http)
     {
@@ -30,16 +29,16 @@ internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int toke
         }
     }
 
-    public Task AnswerUnitAsync(HttpContext http, string name) => http.Request.Method switch
+    public Task AnswerUnitAsync(HttpContext http, string name, RegistryOperations operations) => http.Request.Method switch
     {
         "GET" => GetAsync(http, name),
-        "PUT" => PutAsync(http, name),
+        "PUT" => PutAsync(http, name, operations),
         "DELETE" => DeleteAsync(http, name),
         _ => ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET, PUT and DELETE supported against this resource"),
     };
 
     /// <summary>Serves <c>/x-units/NAME/start</c> and <c>/stop</c> for the buttons of the web page. They accept no unit file.</summary>
-    public async Task SwitchAsync(HttpContext http, string name, bool isStart)
+    public async Task SwitchAsync(HttpContext http, string name, bool isStart, RegistryOperations operations)
     {
         var snapshot = registry.Snapshot;
         var change = isStart ? new(Unit: null, TargetState.Launched) : UnitChange.Stop;
@@ -48,7 +47,6 @@ internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int toke
             : job is null ? new(StatusCodes.Status404NotFound, "unit does not exist")
             : UnitName.IsTemplate(name) ? Refusal.BadRequest($"cannot activate template \"{name}\"")
             : null;
-        refusal ??= isStart ? change.Admit(name, snapshot) : null;
         if (refusal is not null)
         {
             await ApiReply.RefuseAsync(http, refusal.Status, refusal.Message);
@@ -58,7 +56,7 @@ internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int toke
         bool isRunning = registry.Snapshot.StatesOf(name).Any(state => !state.State.Activity.IsDown());
         if (isStart || job is { TargetState: TargetState.Launched } || (isRunning && job is { TargetState: TargetState.Loaded }))
         {
-            await change.WriteAsync(name, registry, registry.Snapshot, http.RequestAborted);
+            await operations.ChangeUnitAsync(name, change, snapshot, http.RequestAborted);
             log.TargetStateSet(name, change.Target.ToWireName());
             Caller.Of(http).Record(isStart ? "start" : "stop", name);
         }
@@ -96,34 +94,27 @@ internal sealed class UnitsHandler(IRegistry registry, IFilesApi files, int toke
         await ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, "unit does not exist");
     }
 
-    private async Task PutAsync(HttpContext http, string name)
+    private async Task PutAsync(HttpContext http, string name, RegistryOperations operations)
     {
         var (body, refusal) = await ReadBodyAsync(http);
-        var change = body is null ? null : UnitChange.Judge(name, body, registry.Snapshot, out refusal);
-        if (change is not null && await change.ReplicateUploadsAsync(files, registry.Snapshot, http.RequestAborted) is { } missing)
+        var snapshot = registry.Snapshot;
+        if (body is null || UnitChange.Judge(name, body, snapshot, out refusal) is not { } change)
         {
-            (change, refusal) = (null, new(StatusCodes.Status409Conflict, missing));
+            await ApiReply.RefuseAsync(http, refusal!.Status, refusal.Message, refusal.Code);
+            return;
         }
 
-        var before = registry.Snapshot.Jobs.GetValueOrDefault(name)?.TargetState;
-        switch (change)
+        var before = await operations.ChangeUnitAsync(name, change, snapshot, http.RequestAborted);
+        Caller.Of(http).Record(change.Describe(before), name);
+        if (change.Unit is null)
         {
-            case null:
-                await ApiReply.RefuseAsync(http, refusal!.Status, refusal.Message);
-                break;
-            case { Unit: not null }:
-                await change.WriteAsync(name, registry, registry.Snapshot, http.RequestAborted);
-                log.JobCreated(name, change.Target.ToWireName());
-                Caller.Of(http).Record(change.Describe(before), name);
-                await ApiReply.WriteStatusAsync(http, StatusCodes.Status201Created);
-                break;
-            default:
-                await change.WriteAsync(name, registry, registry.Snapshot, http.RequestAborted);
-                log.TargetStateSet(name, change.Target.ToWireName());
-                Caller.Of(http).Record(change.Describe(before), name);
-                await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
-                break;
+            log.TargetStateSet(name, change.Target.ToWireName());
+            await ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
+            return;
         }
+
+        log.JobCreated(name, change.Target.ToWireName());
+        await ApiReply.WriteStatusAsync(http, StatusCodes.Status201Created);
     }
 
     private static async Task<(UnitBody? Body, Refusal? Refusal)> ReadBodyAsync(HttpContext http)

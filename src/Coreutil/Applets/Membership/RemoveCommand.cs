@@ -5,6 +5,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Fleetctl.Data;
@@ -169,7 +170,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         {
             throw new JoinException(
                 $"{machine.Label} stays in the cluster, because its drain has failed: {halted.Message}; "
-                + $"remove the cause and run this command again, add --force, or go back with 'fleetctl undrain {machine.Id}'",
+                + $"remove the cause and run this command again, add --force, or go back with {Hint.Of("undrain", machine.Id)}",
                 halted);
         }
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Cluster.Backups;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Applets.Membership;
 
@@ -96,11 +97,11 @@ internal sealed class RestoreCommand(AppletContext context, string applet)
         Fate.Revoked => $"Forgot the member {LabelOf(machine)}, and revoked its key.",
         Fate.Forgotten => $"Forgot the worker {LabelOf(machine)}, which does not answer.",
         Fate.Continues when hasMember => $"The worker {LabelOf(machine)} keeps its units, and should report within a minute. "
-            + $"If it stays lost, let it join again, or run 'fleetctl forget-machine {machine.Id}'.",
+            + $"If it stays lost, let it join again, or run {Hint.Of("forget-machine", machine.Id)}.",
         Fate.Continues =>
             $"{LabelOf(machine)} keeps its units, and continues after 'coreutil setup' there, with --etcd if the URLs are new.",
         _ => $"The worker {LabelOf(machine)} must join again. "
-            + $"It keeps its units until then, or until 'fleetctl forget-machine {machine.Id}'.",
+            + $"It keeps its units until then, or until {Hint.Of("forget-machine", machine.Id)}.",
     };
 
     private static string LabelOf(OtherMachine machine) => machine.Address.Length > 0 ? machine.Address : machine.Id;

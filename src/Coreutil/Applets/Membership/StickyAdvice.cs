@@ -1,5 +1,5 @@
 using Coreutil.Cluster.Backups;
-using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Applets.Membership;
 
@@ -35,7 +35,7 @@ internal static class StickyAdvice
             return $"If that is switched off: {Restore(unit)}";
         }
 
-        string commands = IsStrict(machine, unit) ? UseEmpty(unit) : $"{Command("unload", unit)} && {Command("start", unit)}";
+        string commands = IsStrict(machine, unit) ? UseEmpty(unit) : $"{Hint.Line("unload", unit)} && {Hint.Line("start", unit)}";
         return $"To start it without its data: {commands}";
     }
 
@@ -48,10 +48,10 @@ internal static class StickyAdvice
         string[] saved = Array.FindAll(group, unit => HasBackup(machine, unit));
         string[] commands =
         [
-            Command("unload", group),
+            Hint.Line("unload", group),
             .. group.Except(saved).Where(unit => IsStrict(machine, unit)).Select(UseEmpty),
             .. saved.Select(Restore),
-            Command("start", group),
+            Hint.Line("start", group),
         ];
         string purpose = saved.Length == 0
             ? "To start them without their data"
@@ -63,9 +63,7 @@ internal static class StickyAdvice
 
     private static bool IsStrict(OtherMachine machine, string unit) => machine.StrictUnits?.Contains(unit) == true;
 
-    private static string Restore(string unit) => Command("data restore --force", unit);
+    private static string Restore(string unit) => Hint.Line("data restore --force", unit);
 
-    private static string UseEmpty(string unit) => Command("data use --empty", unit);
-
-    private static string Command(string verb, params string[] units) => $"fleetctl {verb} {ShellWord.Join(units)}";
+    private static string UseEmpty(string unit) => Hint.Line("data use --empty", unit);
 }

@@ -34,7 +34,7 @@ public sealed class DataWriterRulesTests
     [InlineData(ProposalKind.Command, "/%i/db/all", Ruling.Refused)]
     public void Instances_that_fit_only_one_machine_need_paths_of_their_own(ProposalKind kind, string path, Ruling expected)
     {
-        string text = Database($"MachineMetadata=name=m1\n[Service]\nEnvironment=DATA={path}");
+        string text = Database($"Sticky=strict\nMachineMetadata=name=m1\n[Service]\nEnvironment=DATA={path}");
 
         Assert.Equal(expected, _cluster.Judge(kind, Unit("db@1", text), Unit("db@2", text)).About(Shares));
     }
@@ -166,7 +166,7 @@ public sealed class DataWriterRulesTests
     public void Instances_on_one_directory_need_an_open_machine_each_and_no_common_clients(string port, string drained, Ruling expected)
     {
         _cluster.Drain(drained);
-        string text = Database(port);
+        string text = Database($"Sticky=strict\n{port}");
 
         Assert.Equal(expected, Start(Unit("db@1", text), Unit("db@2", text), Unit("db@3", text)).About(Shares));
     }
@@ -237,7 +237,9 @@ public sealed class DataWriterRulesTests
     }
 
     [Theory]
-    [InlineData("", TargetState.Loaded, null, Ruling.Refused)]
+    [InlineData("Sticky=strict", TargetState.Loaded, null, Ruling.Refused)]
+    [InlineData("", TargetState.Loaded, null, Ruling.Warned)]
+    [InlineData("", TargetState.Launched, null, Ruling.Refused)]
     [InlineData("", TargetState.Loaded, "stop", Ruling.Accepted)]
     [InlineData("", TargetState.Inactive, null, Ruling.Accepted)]
     [InlineData("Once=true", TargetState.Launched, null, Ruling.Accepted)]

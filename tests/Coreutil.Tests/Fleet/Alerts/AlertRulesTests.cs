@@ -115,7 +115,7 @@ public sealed partial class AlertRulesTests
         var reported = _machine with { Vitals = new([new("/srv", 1, 10, 95)], [], ["/etc/a"], IsConfdDown: true) };
         Put(RegistryJson.ReadMachine("m1", RegistryJson.WriteMachine(reported))!);
         Assert.Equal("ConfdFails /etc/a, DaemonDown m1, DiskAlmostFull m1:/srv", Find());
-        Assert.Contains(_known, alert => alert is { Cause: "/srv on m1 uses 95% of its inodes", Next: "fleetctl ssh m1 df -i" });
+        Assert.Contains(_known, alert => alert is { Cause: "/srv on m1 uses 95% of its inodes", Next: "df -i" });
 
         _snapshot = RegistrySnapshot.Empty with { Absent = _snapshot.Absent.Add("m1", new(IsGone: false, HasNotes: true)) };
         Assert.Equal("DiskAlmostFull m1:/srv, FleetMachineLost m1", Find());

@@ -41,9 +41,9 @@ public sealed class WebhookTests
     {
         var snapshot = new RegistrySnapshot { AlertSetting = new("pager", default) };
 
-        Assert.Null(Receiver.WhyUnusable("database", [.. "A=1"u8], snapshot));
-        Assert.NotNull(Receiver.WhyUnusable("pager", [.. "A=1"u8], snapshot));
-        Assert.Null(Receiver.WhyUnusable("pager", [.. "ALERT_URL=http://a.invalid\nALERT_URL=http://a.invalid"u8], snapshot));
+        Assert.Null(SecretValues.WhyRefused("database", [.. "A=1"u8], snapshot));
+        Assert.NotNull(SecretValues.WhyRefused("pager", [.. "A=1"u8], snapshot));
+        Assert.Null(SecretValues.WhyRefused("pager", [.. "ALERT_URL=http://a.invalid\nALERT_URL=http://a.invalid"u8], snapshot));
     }
 
     private static Task<string?> PostAsync(Uri url) =>

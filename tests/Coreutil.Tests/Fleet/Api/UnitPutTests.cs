@@ -20,7 +20,7 @@ public sealed class UnitPutTests
     public void An_invalid_unit_is_refused(string url, string? body, string state, bool hasOptions, int status, string message)
     {
         Assert.Null(UnitChange.Judge(url, new(body, state, hasOptions ? _options : []), RegistrySnapshot.Empty, out var refusal));
-        Assert.Equal(new Refusal(status, message), refusal);
+        Assert.Equal((status, message), (refusal!.Status, refusal.Message));
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class DataKeeperTests : IDisposable
     public DataKeeperTests()
     {
         _bars = new(_directory);
-        _keeper = new(_worker, _bars, () => _loaded, _time) { Guard = new(_worker, _directory) };
+        _keeper = new(_worker, _bars, () => _loaded, _time) { Guard = new(_worker, _directory), Found = new(_worker, _directory) };
     }
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Coreutil.Fleet.Ingress.Certificates;
 using static Coreutil.Tests.Fleet.Certificates.CertificateBench;
 
 namespace Coreutil.Tests.Fleet.Certificates;
@@ -56,8 +55,8 @@ public sealed class OwnCertificateTests : IAsyncLifetime
         await _bench.PassAsync(TimeSpan.Zero);
         byte[] value = Encoding.ASCII.GetBytes(PemOf(host, _bench.Now.AddDays(days)));
 
-        Assert.Matches(reason, CertificateRules.WhyUnusable(Own, value, _bench.Registry.Snapshot, _bench.Now) ?? "");
-        Assert.Null(CertificateRules.WhyUnusable("other", value, _bench.Registry.Snapshot, _bench.Now));
+        Assert.Matches(reason, SecretValues.WhyRefused(Own, value, _bench.Registry.Snapshot, _bench.Now) ?? "");
+        Assert.Null(SecretValues.WhyRefused("other", value, _bench.Registry.Snapshot, _bench.Now));
     }
 
     [Fact]

@@ -215,8 +215,8 @@ public sealed class RolloutTests
     {
         _cluster.ChangeMachines("m3", machine => machine with { Revision = Revisions.Release03 });
         _cluster.Set(Unit("g", Text("v", "Global=true")));
-        _cluster.AddDeployment(phase);
         var next = Unit("g", Text("v", "Global=true\nPort=auto"));
+        _cluster.AddDeployment(phase, StepTo(next));
 
         Assert.Equal(isLoss, new StepForecast(_cluster.State).Apply(StepTo(next), next).Loss is not null);
     }

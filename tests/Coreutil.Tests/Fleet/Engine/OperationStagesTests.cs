@@ -298,14 +298,6 @@ public sealed class OperationStagesTests
         AssertWaits(watching, ReasonCode.Conflict, seconds: 0);
     }
 
-    [Fact]
-    public void A_rebalance_waits_for_a_deployment()
-    {
-        _fleet.AddDeployment(OperationPhase.Running);
-
-        AssertWaits(Plan(new(OperationKind.Rebalance)), ReasonCode.Conflict, seconds: 300);
-    }
-
     [Theory]
     [InlineData("state:web-5", "web@5.service")]
     [InlineData("state:web", "web@1.service")]

@@ -116,7 +116,7 @@ public sealed class SharedRouteTests
         Run("web", Open);
         Run("admin", Admin + Password);
 
-        Assert.Equal(isRefused, RoutePasswords.WhyUnusable(secret, Encoding.UTF8.GetBytes(value), _cluster.Registry) is not null);
+        Assert.Equal(isRefused, SecretValues.WhyRefused(secret, Encoding.UTF8.GetBytes(value), _cluster.Registry) is not null);
     }
 
     [Fact]

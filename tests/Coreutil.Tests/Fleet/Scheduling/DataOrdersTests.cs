@@ -1,8 +1,6 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
-using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -212,16 +210,14 @@ public sealed class DataOrdersTests
     [InlineData("m2", "web.service", true)]
     [InlineData("m2", "unrelated.service", false)]
     [InlineData("away", "web.service", false)]
-    public void A_choice_waits_for_a_deployment_only_if_it_would_stop_one_of_its_units(string machineId, string deployed, bool waits)
+    public void A_choice_needs_only_the_units_that_it_would_stop(string machineId, string unit, bool isNeeded)
     {
         _fleet.Add("db@1", Service("Sticky=true"), machineId);
         _fleet.Add("web", Text("web", "MachineOf=db@1.service"), machineId);
-        var step = new DeployStep(deployed, "hash", Healthy: [], TargetState.Launched, RunsOnce: false);
-        _fleet.AddDeployment(OperationPhase.Running, step with { Unit = "first.service" }, step);
 
         _fleet.Choose("db@1", "m3");
 
-        Assert.Equal(waits, DataChoiceEffects.FindInterrupted(_fleet.State) is not null);
+        Assert.Equal(isNeeded, DataChoiceEffects.FindLeaving(_fleet.State).Contains(unit));
     }
 
     [Fact]
@@ -231,6 +227,6 @@ public sealed class DataOrdersTests
 
         _fleet.Choose("db@1", "m3");
 
-        Assert.Matches("unload web.service", DataChoiceEffects.FindLeftBehind(_fleet.State));
+        Assert.Matches("unload web.service", DataChoiceEffects.WhyRefused(_fleet.State));
     }
 }

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -140,7 +141,8 @@ public sealed class DataViewTests
     public void A_conflicting_unit_yields_its_copy_only_when_a_deployment_unloads_it(TargetState target, OperationPhase phase, int homes)
     {
         _fleet.Set(_fleet.Add("old", Service("Sticky=true"), on: "m2") with { TargetState = target });
-        _fleet.AddDeployment(phase);
+        var step = new DeployStep("db.service", "hash", Healthy: [], TargetState.Launched, RunsOnce: false);
+        _fleet.AddDeployment(phase, step with { Renames = new("old.service", TargetState.Launched) });
 
         Assert.Equal(homes, ViewOf("db", Service("Sticky=true\nConflicts=old.service")).Homes.Length);
     }

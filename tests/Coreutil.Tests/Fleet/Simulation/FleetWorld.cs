@@ -404,9 +404,9 @@ internal sealed class FleetWorld
     private string? FindLost()
     {
         var cluster = ClusterState.Of(_store.ReadRegistry(_paths));
-        if (cluster is not { Deployment: null, Move: null })
+        if (cluster is not { Deployments: [], Move: null })
         {
-            return $"an operation does not end: {cluster.Deployment?.Progress} {cluster.Move}";
+            return $"an operation does not end: {cluster.Deployments.FirstOrDefault()?.Progress} {cluster.Move}";
         }
 
         string[] units = [.. Enumerable.Range(0, _plan.Units).Select(number => string.Create(CultureInfo.InvariantCulture, $"u{number}.service"))];

@@ -30,7 +30,7 @@ internal sealed class ScriptedFleet : IDisposable
     {
         var plan = new FleetPlan(Seed: 1, Machines: 3, Units: 0, hasFence, LeavesRunning: false, TimeSpan.Zero, Mistake.None);
         var random = new SeededRandom(1);
-        Vault = new(_time);
+        Vault = new(_time) { WasUsed = disk => Data.Uses.Any(use => (use.Machine, use.Data) == disk) };
         _thread.Run(() =>
         {
             Store = new(_time);
@@ -74,6 +74,9 @@ internal sealed class ScriptedFleet : IDisposable
     /// <summary>The revision that fleetctl sees on all machines. Null: their own.</summary>
     public int? ShownRevision { get; init; }
 
+    /// <summary>The time for which each snapshot travels to fleetctl, so that two commands can act on the same one.</summary>
+    public TimeSpan ReadDelay { get; set; }
+
     public TimeProvider Time => _time;
 
     public DateTimeOffset Now => _time.GetUtcNow();
@@ -103,7 +106,9 @@ internal sealed class ScriptedFleet : IDisposable
     public string[] Behind(string host) =>
         [.. SimulatedRoutes.Follow(Registry, _machines, host).Select(end => $"{end.Unit?.Name}/{end.Machine.Id}")];
 
-    public RegistryOperations OperationsOn(Func<RegistrySnapshot> read) => new(User, _ => Task.FromResult(read()), _time);
+    /// <param name="read">Returns a registry that may be changed or old. It gets the present tickets, which each command awaits.</param>
+    public RegistryOperations OperationsOn(Func<RegistrySnapshot> read) =>
+        new(User, _ => Task.FromResult(read() with { Tickets = Registry.Tickets }), _time);
 
     public void Start(string text, params string[] units)
     {
@@ -141,7 +146,7 @@ internal sealed class ScriptedFleet : IDisposable
     public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default)
     {
         var screen = new Screen();
-        var api = new RegistryApi(Store, Paths, _time, _ => Task.FromResult(ShowRegistry())) { Key = SimulatedMachine.ClusterKey };
+        var api = new RegistryApi(Store, Paths, _time, ReadAsync) { Key = SimulatedMachine.ClusterKey };
         var parsed = FleetctlApplet.CreateCommand(new(screen.Context with { Time = _time }) { Api = api }).Parse(line);
         var exit = Task.FromResult(0);
         Do(() => exit = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, cancel));
@@ -218,6 +223,13 @@ internal sealed class ScriptedFleet : IDisposable
         string[] lines = text.Split('\n');
         string command = Array.Find(lines, line => line.StartsWith("Exec=", StringComparison.Ordinal)) ?? lines[1];
         return command.Split('/')[^1];
+    }
+
+    private async Task<RegistrySnapshot> ReadAsync(CancellationToken cancel)
+    {
+        var registry = ShowRegistry();
+        await (ReadDelay > TimeSpan.Zero ? Task.Delay(ReadDelay, _time, cancel) : Task.CompletedTask);
+        return registry;
     }
 
     private RegistrySnapshot ShowRegistry()

@@ -58,7 +58,7 @@ public sealed class OperationFollowerTests
     private void Begin()
     {
         var follower = new OperationFollower(_screen.Context, advice: "", TimeSpan.FromSeconds(10));
-        _thread.Run(() => _following = follower.RunAsync(_fleetd, new(OperationKind.Restart), CancellationToken.None));
+        _thread.Run(() => _following = follower.RunAsync(new FakeFleetApi { Operations = _fleetd }, new(OperationKind.Restart), CancellationToken.None));
     }
 
     private void Pass(int seconds)

@@ -200,6 +200,7 @@ public sealed class ShipmentTests : IDisposable
     [InlineData("ExecStartPre=+/bin/build\nExecStart=~/none", "", "^WARNING: .* is not in the upload")]
     [InlineData("BindPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^WARNING: .* is not in the upload")]
     [InlineData("ExecStart=~/1/run\n[X-Fleet]\nFetch=./app/bin dir=%i", "", "^$")]
+    [InlineData("ExecStart=~/none\n[Unit]\nConditionPathExists=/opt/none", "", "^WARNING: .* is not in the upload")]
     [InlineData("ExecStartPost=~/none", "", "^a.service: .* is not in the upload")]
     [InlineData("ExecStopPost=~/none", "", "^WARNING: .* is not in the upload")]
     [InlineData("ExecStart=+~/none", "", "^a.service: .* is not in the upload")]

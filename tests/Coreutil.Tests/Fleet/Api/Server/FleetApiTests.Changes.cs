@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -27,7 +28,7 @@ public sealed partial class FleetApiTests
     [Fact]
     public async Task The_start_button_gives_data_no_second_writer()
     {
-        var file = SketchedCluster.Unit("db@", "[Service]\nStateDirectory=db\n[X-Fleet]\nSticky=true\n").Unit;
+        var file = SketchedCluster.Unit("db@", "[Service]\nStateDirectory=db\n[X-Fleet]\nSticky=strict\n").Unit;
         await _machine.Registry.CreateJobAsync("db@1.service", file, TargetState.Launched, Cancel);
         await _machine.Registry.CreateJobAsync("db@2.service", file, TargetState.Inactive, Cancel);
 
@@ -69,7 +70,34 @@ public sealed partial class FleetApiTests
         var request = new DeployRequest([new(Unit, FakeMachine.Text)], SketchedCluster.Pace) { App = "shop" };
         await _client.DeployAsync(request, Cancel);
 
-        Assert.True((await Assert.ThrowsAsync<FleetApiException>(() => _client.DeployAsync(request, Cancel))).IsBusy);
+        var busy = await Assert.ThrowsAsync<FleetApiException>(() => _client.DeployAsync(request, Cancel));
+
+        Assert.Equal(("busy", 1), (busy.Code, busy.Blocker?.Deployment));
+        Assert.Single(_machine.Keys.ReadRegistry(_machine.Layout).Tickets);
+    }
+
+    [Theory]
+    [InlineData("GET", "x-deployments/9", "", 409, "not-found")]
+    [InlineData("GET", "x-units/none.service/why", "", 404, "not-found")]
+    [InlineData("POST", "x-operations", """{"kind":"Restart"}""", 409, "invalid")]
+    [InlineData("POST", "x-data/forget", """{"name":"a.service","dryRun":true}""", 400, "invalid")]
+    [InlineData("POST", "x-operations", """{"kind":"Drain","machines":["m1"],"dryRun":"yes"}""", 400, "invalid")]
+    [InlineData("POST", "x-operations", """{"kind":"Drain","machines":["m1"],"dryRun":true}""", 200, null)]
+    [InlineData("GET", "units/none.service", "", 404, null)]
+    public async Task Only_our_own_errors_have_codes_and_a_dry_run_changes_nothing(
+        string method, string path, string body, int status, string? code)
+    {
+        await RegisterEngineAsync();
+        await using var server = await LoopbackServer.StartAsync(NewApi("m1", _machine.Manager).AnswerAsync);
+        using var http = new HttpClient();
+        using var request = new HttpRequestMessage(new(method), new Uri(server.Url, $"/fleet/v1/{path}"));
+        request.Content = new StringContent(body, Encoding.UTF8, "application/json");
+
+        using var reply = await http.SendAsync(request, Cancel);
+
+        var answer = JsonNode.Parse(await reply.Content.ReadAsStringAsync(Cancel))!;
+        Assert.Equal((status, code), ((int)reply.StatusCode, (string?)answer["error"]?["x-code"]));
+        Assert.Empty(_machine.Keys.ReadRegistry(_machine.Layout).Drains);
     }
 
     [Theory]

@@ -615,7 +615,7 @@ public sealed partial class FleetApiTests : IAsyncLifetime
         new(
             _machine.Registry,
             new(_machine.Registry, tokenLimit),
-            new(_machine.Registry, NoFiles(), tokenLimit: 2, _machine.Log),
+            new(_machine.Registry, tokenLimit: 2, _machine.Log),
             new(_machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
             new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
             new(

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Registry.Data;
-using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using static Coreutil.Tests.Fleet.SketchedCluster;
@@ -132,14 +131,6 @@ public sealed class DataPlannerTests
 
         Assert.Equal($"{steps} Install@m3 Switch@m3 Start@m3", string.Join(' ', planned.Select(step => $"{step.Action}@{step.Machine}")));
         Assert.Distinct(planned.Select(step => step.Id));
-    }
-
-    [Fact]
-    public void No_move_begins_during_a_deployment()
-    {
-        _fleet.AddDeployment(OperationPhase.Running);
-
-        Assert.Matches("deployment 1 is under way", Plan(_move).Refusal);
     }
 
     [Fact]

@@ -50,7 +50,7 @@ public sealed class DataRecorderTests
         _fleet.Run("db", Service(demands), on: "m3");
         var planner = new Planner(_fleet.Registry);
 
-        Assert.False(await _recorder.RecordAsync(planner, _fleet.State, [], Cancel));
-        Assert.False(await _recorder.RecordAsync(planner, _fleet.State, [], Cancel));
+        Assert.Null(await _recorder.RecordAsync(planner, _fleet.State, [], Cancel));
+        Assert.Null(await _recorder.RecordAsync(planner, _fleet.State, [], Cancel));
     }
 }

@@ -11,7 +11,7 @@ namespace Coreutil.Tests.Fleet.Simulation.Apps;
 public sealed class AdmissionTests : IDisposable
 {
     private static readonly string _image = $"[Container]\nImage=web@sha256:{new string('a', 64)}\n";
-    private static readonly string _database = Text("db", "Sticky=true\nPort=auto", "StateDirectory=db\n");
+    private static readonly string _database = Text("db", "Sticky=strict\nPort=auto", "StateDirectory=db\n");
 
     // Templates whose second instance breaks a rule, by the words of the refusal.
     private static readonly Dictionary<string, (string File, string Text)> _templates = new()
@@ -45,8 +45,9 @@ public sealed class AdmissionTests : IDisposable
         var pace = new DeployPace(Batch: 1, MaxUnavailable: 1, TimeSpan.Zero, TimeSpan.FromMinutes(1));
         var rollback = new DeployRequest([new("t@2.service", Hash: template.Hash)], pace, Undoes: 1);
         Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => _fleet.Operations.DeployAsync(rollback, cancel))).Message.Says(reason);
-        Assert.Null(UnitChange.Judge("t@2.service", new(null, "launched", UnitText.Read(template.Text)), _fleet.Registry, out var put));
-        put!.Message.Says(reason);
+        Assert.Throws<FleetApiException>(() => _fleet.Do(
+            cancel => _fleet.Operations.ChangeUnitAsync("t@2.service", new(template, TargetState.Launched), _fleet.Registry, cancel)))
+            .Message.Says(reason);
         string harmless = _fleet.Write("first.service", Text("f"));
         foreach (string command in new[] { $"deploy {counted}", "scale t 2", $"start {harmless} t@2", "load t@2", "restart t@2" })
         {
@@ -70,7 +71,7 @@ public sealed class AdmissionTests : IDisposable
     [InlineData("Environment=DATA=/var/lib/db/%i\n", 0)]
     public void Instances_with_one_state_directory_start_as_in_earlier_releases_until_they_would_mix(string setting, int code)
     {
-        _fleet.Type($"submit {_fleet.Write("db@.service", Text("db", "Sticky=true", $"StateDirectory=db\n{setting}"))}");
+        _fleet.Type($"submit {_fleet.Write("db@.service", Text("db", "Sticky=strict", $"StateDirectory=db\n{setting}"))}");
 
         _fleet.Type("start db@1 db@2 db@3");
 

@@ -152,6 +152,6 @@ public sealed class AppTests : IDisposable
         _fleet.SetSecret("shop-url", "t\0wo", code: 1).Says("shop-url is not UTF-8 text");
 
         Assert.Empty(_fleet.Stops);
-        _fleet.Type("history --app shop 2").Says("restored");
+        Assert.Single(_fleet.Registry.Deployments);
     }
 }

@@ -106,7 +106,7 @@ public sealed class BackupScheduleTests
         fleet.StartOn("m2", Service("Sticky=true"), "db");
         string deploy = $"deploy {fleet.Write("db.service", Service("Backup=vault"))}";
         fleet.Fails(deploy, "the secret vault is not set");
-        fleet.Type($"secret set vault {fleet.Write("vault.env", "A=b")}");
+        fleet.Type($"secret set vault {fleet.Write("vault.env", "RESTIC_REPOSITORY=/vault\nRESTIC_PASSWORD=wrong")}");
         fleet.Machines[1].HasRestic = false;
         fleet.Pass(20);
         fleet.Fails(deploy, "m2 cannot take db.service: it lacks restic");

@@ -127,7 +127,7 @@ public sealed class DataChoiceTests : IDisposable
     {
         _fleet.StartOn("m2", Service("Sticky=true"), "db");
         _fleet.LoseSecond();
-        Says("move it there", _fleet.Type($"start {_fleet.Write("reader.service", Service(""))}"));
+        Says("choose that copy when that machine can take it", _fleet.Type($"start {_fleet.Write("reader.service", Service(""))}"));
         _fleet.BringSecondBack();
 
         _fleet.Fails("data use reader m1", "no copy of state:db on m1");

@@ -28,7 +28,7 @@ public sealed class DataCommandTests : IDisposable
         _fleet.Begin("data backup db");
         _fleet.UntilStep(DataAction.Backup);
 
-        Assert.Matches("(?s)snapshot 00000003.*Waiting:", _fleet.Type("data backup db"));
+        Assert.Matches("(?s)snapshot 00000003.*Waiting for the end of 'fleetctl data backup db.service'", _fleet.Type("data backup db"));
     }
 
     [Fact]

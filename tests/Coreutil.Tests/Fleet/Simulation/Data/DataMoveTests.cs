@@ -96,7 +96,6 @@ public sealed class DataMoveTests : IDisposable
     {
         _fleet.Begin("data move db m3");
         _fleet.UntilStep(DataAction.FinalBackup);
-        _fleet.Fails($"deploy {_fleet.Write("web.service", ScriptedFleet.Text("web"))}", "'fleetctl data move db.service' is under way");
         Says("is under way", _fleet.Why("db"));
         _fleet.Start(Service(""), "reader");
         _fleet.Pass(20);

@@ -163,6 +163,7 @@ public sealed class DataRecordTests : IDisposable
         RebootSecondWith("first");
         Assert.Equal("state:db/m2/current", _fleet.Copies());
 
+        _fleet.Vault.Vanished.Add("state:db");
         RebootSecondWith("second");
         Says("started empty on m2, and its data state:db is on a former disk of m2", _fleet.Fleetctl("status").Text);
         RebootSecondWith("first");
@@ -183,7 +184,7 @@ public sealed class DataRecordTests : IDisposable
         Decision[] placed = [new Decision.Schedule("db.service", machineId, "")];
 
         _fleet.Do(async cancel =>
-            Assert.Equal(mayLearn, await recorder.RecordAsync(new(snapshot), ClusterState.Of(snapshot), placed, cancel)));
+            Assert.Equal(mayLearn, await recorder.RecordAsync(new(snapshot), ClusterState.Of(snapshot), placed, cancel) is not null));
 
         Assert.Equal("state:db/m2/current", _fleet.Copies());
     }

@@ -76,8 +76,8 @@ public sealed class DataRestoreTests
         using var fleet = BackupFleet.Start();
         fleet.LoseSecond();
         Assert.Equal("", fleet.Running);
-        fleet.Fails("data move db m3", "fleetctl data restore db.service");
-        Says("fleetctl data restore db.service", fleet.Why("db"));
+        fleet.Fails("data move db m3", "fleetctl data restore --force db.service");
+        Says("fleetctl data restore --force db.service", fleet.Why("db"));
         fleet.Fails("data restore db", "has no fence");
         Says("m2 does not answer, so it has not confirmed the stop", fleet.Type("data restore db --force"));
         fleet.BringSecondBack();

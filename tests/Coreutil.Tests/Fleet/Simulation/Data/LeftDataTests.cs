@@ -87,7 +87,7 @@ public sealed class LeftDataTests : IDisposable
 
     [Theory]
     [InlineData("start", "job.service has not finished its command")]
-    [InlineData("deploy", "is under way")]
+    [InlineData("deploy", "job.service has not finished its command")]
     public void A_choice_cuts_no_job_off(string command, string reason)
     {
         _fleet.Start(Service("Sticky=true"), "db");
@@ -108,7 +108,7 @@ public sealed class LeftDataTests : IDisposable
         _fleet.Type("drain m2", "unload db", "start db", "undrain m2", "unload db", "start db");
         _fleet.LoseSecond();
 
-        _fleet.Fails($"start {_fleet.Write("job.service", Dump("Once=true"))}", "does not answer; it starts empty or on an older copy if");
+        _fleet.Fails($"start {_fleet.Write("job.service", Dump("Once=true"))}", "give up the data with 'fleetctl unload db.service'");
     }
 
     [Fact]

@@ -33,12 +33,22 @@ internal sealed class SimulatedVault(TimeProvider time)
 
     public bool HasDownloads => _downloads.Count > 0;
 
+    /// <summary>Says whether a program has written to a volume or directory that <see cref="Disks"/> lacks.</summary>
+    public Func<(string Machine, string Data), bool> WasUsed { get; init; } = _ => false;
+
     public IDataWorker WorkerOn(string machine) => new Worker(this, machine, time);
+
+    private static (string, string) DiskOf(string machine, DataPlace place) =>
+        (machine, place.Kind == DataKind.Volume ? place.Name : $"/var/lib/{place.Name}");
+
+    private PlaceSight Look(string machine, DataPlace place) => Vanished.Contains(place.Key)
+        ? new(null, HasFiles: false)
+        : new("1", HasFiles: Disks.ContainsKey(DiskOf(machine, place)) || WasUsed(DiskOf(machine, place)));
 
     private DataResult CarryOut(DataTask task, string machine)
     {
         var places = task.Data.Select(DataPlace.Parse);
-        (string, string)[] disks = [.. places.Select(one => (machine, one.Kind == DataKind.Volume ? one.Name : $"/var/lib/{one.Name}"))];
+        (string, string)[] disks = [.. places.Select(one => DiskOf(machine, one))];
         switch (task.Action)
         {
             case DataAction.Backup or DataAction.FinalBackup:
@@ -102,7 +112,7 @@ internal sealed class SimulatedVault(TimeProvider time)
         }
 
         public Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel) =>
-            Task.FromResult<PlaceSight?>(vault.Vanished.Contains(place.Key) ? new(null, HasFiles: false) : new("1", HasFiles: true));
+            Task.FromResult<PlaceSight?>(vault.Look(machine, place));
 
         public bool IsPausing(DataTask task) => task.Action == DataAction.Backup && _running.Contains(task);
 

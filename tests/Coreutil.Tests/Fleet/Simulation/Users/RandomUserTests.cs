@@ -73,7 +73,7 @@ public sealed class RandomUserTests(ITestOutputHelper output)
 
         foreach (int seed in _variedSeeds.Union(Enumerable.Range(1, SeedsAtMost)).TakeWhile(_ => missing.Count > 0))
         {
-            var session = UserWorld.Run(seed);
+            var session = UserWorld.Run(seed, isAlone: true);
             Assert.True(session.Faults.Count == 0, $"seed {seed}:\n{session.Transcript}");
             foreach (var order in session.Steps.Where(step => step.Exit == 0).Select(step => step.Order))
             {
@@ -94,7 +94,7 @@ public sealed class RandomUserTests(ITestOutputHelper output)
     public void The_user_detects_a_planted_mistake(string mistake, string fault, int first)
     {
         int caught = Enumerable.Range(first, SeedsAtMost)
-            .FirstOrDefault(seed => UserWorld.Run(seed, Enum.Parse<Mistake>(mistake)).Faults.Exists(one => one.Has(fault)));
+            .FirstOrDefault(seed => UserWorld.Run(seed, Enum.Parse<Mistake>(mistake), isAlone: true).Faults.Exists(one => one.Has(fault)));
 
         Assert.True(caught > 0, $"no seed reveals {mistake}");
         output.WriteLine($"{mistake} is caught by seed {caught}");

@@ -15,7 +15,7 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
     private readonly RandomUser _user;
     private readonly SimulatedVault _vault;
 
-    private UserWorld(SimulatedCluster cluster)
+    private UserWorld(SimulatedCluster cluster, bool isAlone)
         : base(cluster)
     {
         _vault = new(cluster.Time);
@@ -30,7 +30,7 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
             machine.Host.OnEnd = unit => NoteEnd(unit, ProgramState.Ended);
         }
 
-        _user = new(this, cluster.Plan.Seed);
+        _user = new(this, cluster.Plan.Seed, isAlone);
     }
 
     public IReadOnlyList<string> Machines { get; }
@@ -41,11 +41,11 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
 
     public bool HasContainers => true;
 
-    public static UserSession Run(int seed, Mistake mistake = Mistake.None, List<string>? trace = null)
+    public static UserSession Run(int seed, Mistake mistake = Mistake.None, List<string>? trace = null, bool isAlone = false)
     {
         UserWorld? world = null;
         var plan = new FleetPlan(seed, Machines: 3, Units: 0, HasFence: false, LeavesRunning: false, TimeSpan.Zero, mistake);
-        foreach (var failure in Run(cluster => world = new(cluster), plan, trace))
+        foreach (var failure in Run(cluster => world = new(cluster, isAlone), plan, trace))
         {
             world!._user.Session.Fail(failure.Message);
         }

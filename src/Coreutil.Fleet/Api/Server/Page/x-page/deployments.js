@@ -63,11 +63,11 @@ async function readList() {
 // The list can have megabytes, so the page reads it only when a deployment begins, ends or changes its plan.
 async function readChanges() {
   if (listed !== announced) await readList();
-  const [last] = deployments;
-  if (!last || !isUnderWay(last)) return;
-  const { progress, waiting, revision } = await read(`x-deployments/${last.number}`);
-  if (revision !== last.plan.revision) return readList();
-  Object.assign(last, { progress, waiting });
+  for (const deployment of deployments.filter(isUnderWay)) {
+    const { progress, waiting, revision } = await read(`x-deployments/${deployment.number}`);
+    if (revision !== deployment.plan.revision) return readList();
+    Object.assign(deployment, { progress, waiting });
+  }
 }
 
 const refresh = paced(() => readChanges().then(() => table.show(deployments), failure => table.showFailure(failure)));

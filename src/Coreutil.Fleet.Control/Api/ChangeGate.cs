@@ -1,0 +1,166 @@
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>Who has sent a request.</summary>
+/// <param name="Name">The caller, as fleetd has found it out.</param>
+/// <param name="TicketId">Set by a client that repeats its request while it must wait, and so keeps its place in the queue.</param>
+public readonly record struct Requester(string? Name = null, string? TicketId = null)
+{
+    public const string TicketHeader = "Fleet-Ticket";
+}
+
+/// <summary>A command, as it is on one snapshot.</summary>
+/// <param name="CarryOutAsync">Refuses the command, or makes its writes.</param>
+internal sealed record Change<T>(Intent Intent, Func<CancellationToken, Task<T>> CarryOutAsync);
+
+/// <summary>
+/// Answers one changing command: it proceeds, it waits for a <see cref="Blocker"/>, or it is refused with a code.
+/// <para>
+/// etcd 2 cannot compare several keys in one write. So a command first writes its claims as a <see cref="Ticket"/>, is then judged on a
+/// snapshot that has this ticket, and removes it only after its own writes. Of two commands that conflict, the later one therefore sees
+/// the ticket of the other or its result. Commands that do not conflict never wait for each other, not even for one that has crashed.
+/// </para>
+/// </summary>
+internal sealed class ChangeGate(
+    IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, TimeProvider time, Requester requester)
+{
+    private static readonly TimeSpan _ttl = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan _renewal = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
+
+    private readonly string _id = requester.TicketId ?? Guid.NewGuid().ToString("N");
+
+    // The ticket to remove at the end, as it was last written.
+    private Ticket? _own;
+    private long _writtenAt;
+
+    public Task<T> PassAsync<T>(Func<RegistrySnapshot, Change<T>> prepare, CancellationToken cancel) =>
+        PassAsync(snapshot => Task.FromResult(prepare(snapshot)), cancel);
+
+    /// <param name="prepare">Is called for each new snapshot, and changes nothing.</param>
+    /// <exception cref="FleetApiException">The command must wait, or is refused.</exception>
+    public async Task<T> PassAsync<T>(Func<RegistrySnapshot, Task<Change<T>>> prepare, CancellationToken cancel)
+    {
+        try
+        {
+            var change = await EnterAsync(prepare, cancel);
+            return await (_own is null ? change.CarryOutAsync(cancel) : HoldAsync(change, _own, cancel));
+        }
+        finally
+        {
+            await LeaveAsync();
+        }
+    }
+
+    private async Task<Change<T>> EnterAsync<T>(Func<RegistrySnapshot, Task<Change<T>>> prepare, CancellationToken cancel)
+    {
+        // This outlasts the ticket of a command that has crashed.
+        for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < 2 * _ttl;)
+        {
+            var snapshot = await read(cancel);
+            _own ??= snapshot.Tickets.GetValueOrDefault(_id) is { } queued ? queued with { Attempt = null } : null;
+            var change = await prepare(snapshot);
+            if (change.Intent.Needs.IsEmpty || await TryEnterAsync(change.Intent, snapshot, cancel))
+            {
+                return change;
+            }
+        }
+
+        throw new FleetApiException("other commands or a slow etcd have held this one up: run it again") { Code = ErrorCode.Busy };
+    }
+
+    private async Task<bool> TryEnterAsync(Intent intent, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var blocker = Conflicts.FindBlocker(intent, ClusterState.Of(snapshot), _id);
+        if (blocker is not null && blocker.Ticket?.Attempt is null)
+        {
+            await QueueAsync(intent, cancel);
+            throw FleetApiException.Busy(blocker);
+        }
+
+        // Of two commands that see each other's attempts, the later one steps back.
+        bool goesFirst = blocker is null || _own?.Place < blocker.Ticket!.Place;
+        bool isAttempting = _own is { Attempt: not null } && _own.Reservation.Covers(intent.Needs);
+        bool isFresh = time.GetElapsedTime(_writtenAt) < _ttl / 2;
+        if (_own is null || goesFirst != isAttempting || !isFresh)
+        {
+            await WriteAsync(intent, goesFirst ? Guid.NewGuid().ToString("N") : null, cancel);
+            return false;
+        }
+
+        if (blocker is null && snapshot.Tickets.GetValueOrDefault(_id)?.Attempt == _own.Attempt)
+        {
+            return true;
+        }
+
+        await Task.Delay(_pause, time, cancel);
+        return false;
+    }
+
+    /// <summary>Leaves a ticket for the client's next request. It expires if the client has gone.</summary>
+    private async Task QueueAsync(Intent intent, CancellationToken cancel)
+    {
+        if (requester.TicketId is not null)
+        {
+            await WriteAsync(intent, attempt: null, cancel);
+            _own = null;
+        }
+    }
+
+    private async Task WriteAsync(Intent intent, string? attempt, CancellationToken cancel)
+    {
+        _own = new(intent.Title, intent.Needs, requester.Name, attempt, _own?.Place ?? 0);
+        _writtenAt = time.GetTimestamp();
+        ulong index = await RegistryCall.RunAsync(registry.SetTicketAsync(_id, _own, _ttl, isRenewal: false, cancel));
+        _own = _own.Place == 0 ? _own with { Place = index } : _own;
+    }
+
+    /// <summary>Renews the ticket while the command writes. If that fails, others may have gone ahead, so the writes end.</summary>
+    private async Task<T> HoldAsync<T>(Change<T> change, Ticket ticket, CancellationToken cancel)
+    {
+        using var held = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var writing = change.CarryOutAsync(held.Token);
+        try
+        {
+            while (await Task.WhenAny(writing, Task.Delay(_renewal, time, CancellationToken.None)) != writing)
+            {
+                await RegistryCall.RunAsync(registry.SetTicketAsync(_id, ticket, _ttl, isRenewal: true, cancel));
+            }
+        }
+        catch (FleetApiException lost) when (!writing.IsCompleted)
+        {
+            held.Cancel();
+            string text = $"the command has lost its reservation, and may be incomplete: {lost.Message}";
+            throw new FleetApiException(text, lost) { Code = ErrorCode.RegistryError };
+        }
+        catch (FleetApiException)
+        {
+            // The writes have ended meanwhile, so their result counts.
+        }
+
+        return await writing;
+    }
+
+    private async Task LeaveAsync()
+    {
+        if (_own is null)
+        {
+            return;
+        }
+
+        using var limit = new CancellationTokenSource(_renewal, time);
+        try
+        {
+            await registry.RemoveTicketAsync(_id, limit.Token);
+        }
+        catch (Exception failure) when (failure is OperationCanceledException || ExpectedFailure.Is(failure))
+        {
+            // The ticket expires, and the result of the command must reach its user.
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Secrets;
+
+namespace Coreutil.Fleet.Api;
+
+/// <summary>
+/// Judges each pair of a secret's value and a <see cref="SecretUse"/>, whichever of the two a command changes. A pair that is invalid
+/// already gets only a warning, so that the cluster can still be deployed and repaired.
+/// </summary>
+/// <param name="key">Without it no stored value can be read, and so none is refused.</param>
+internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvider time)
+{
+    /// <summary>Judges the files of a command against the current values.</summary>
+    public async Task<Verdict> JudgeUnitsAsync(Proposal proposal, CancellationToken cancel)
+    {
+        var now = time.GetUtcNow();
+        var verdict = new Verdict();
+        foreach (var uses in SecretUse.Of(proposal.Changed, now).GroupBy(use => use.Secret))
+        {
+            if (await OpenAsync(proposal.Before.CurrentSecret(uses.Key), cancel) is { } value)
+            {
+                verdict = verdict.And(Judge(uses, value, IsPresent));
+            }
+        }
+
+        return verdict;
+
+        bool IsPresent(SecretUse use) => SecretUse.Of(proposal.Before, now).Any(old => (old.Secret, old.Reader) == (use.Secret, use.Reader));
+    }
+
+    /// <summary>Judges new values against the present uses.</summary>
+    public async Task<Verdict> JudgeValuesAsync(Dictionary<string, byte[]> values, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var verdict = new Verdict();
+        var concerned = SecretUse.Of(snapshot, time.GetUtcNow()).Where(use => values.ContainsKey(use.Secret));
+        foreach (var uses in concerned.GroupBy(use => use.Secret))
+        {
+            byte[]? current = await OpenAsync(snapshot.CurrentSecret(uses.Key), cancel);
+            verdict = verdict.And(Judge(uses, values[uses.Key], use => current is not null && Test(use, current).Refusal is not null));
+        }
+
+        return verdict;
+    }
+
+    /// <summary>Does the same for stored values, as a rollback brings them.</summary>
+    public async Task<Verdict> JudgeStoredAsync(SecretVersion[] versions, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var values = new Dictionary<string, byte[]>();
+        foreach (var version in versions)
+        {
+            if (snapshot.Secrets.GetValueOrDefault(version.Name) is not { Current: not null } known || !known.Times.ContainsKey(version.Id))
+            {
+                string gone = $"this value of {version.Name} is not in the registry any more: use 'fleetctl secret set'";
+                return new(gone) { Code = ErrorCode.SecretMissing };
+            }
+
+            if (await OpenAsync(version, cancel) is { } value)
+            {
+                values[version.Name] = value;
+            }
+        }
+
+        return await JudgeValuesAsync(values, snapshot, cancel);
+    }
+
+    /// <summary>Returns null if the value is missing, or if this machine cannot read it.</summary>
+    public async Task<byte[]?> OpenAsync(SecretVersion? version, CancellationToken cancel)
+    {
+        if (key is null || version is null || await RegistryCall.RunAsync(registry.ReadSecretAsync(version, cancel)) is not { } stored)
+        {
+            return null;
+        }
+
+        return await RegistryCall.RunAsync(key.OpenAsync(version, stored, cancel));
+    }
+
+    private static Verdict Judge(IEnumerable<SecretUse> uses, byte[] value, Func<SecretUse, bool> wasInvalid)
+    {
+        var verdict = new Verdict();
+        foreach (var use in uses)
+        {
+            var own = Test(use, value);
+            verdict = verdict.And(own.Refusal is { } fault && wasInvalid(use) ? new() { Warnings = [fault] } : own);
+        }
+
+        return verdict;
+    }
+
+    private static Verdict Test(SecretUse use, byte[] value)
+    {
+        try
+        {
+            return new() { Warnings = use.Check(value) is { } doubt ? [$"the secret {use.Secret} in {use.Reader} {doubt}"] : [] };
+        }
+        catch (InvalidDataException invalid)
+        {
+            string reason = $"{use.Reader} could not use this value of {use.Secret}: {invalid.Message}";
+            return new($"{reason} ({Hint.Of("secret set", use.Secret, "FILE")} sets another)") { Code = ErrorCode.SecretInvalid };
+        }
+    }
+}

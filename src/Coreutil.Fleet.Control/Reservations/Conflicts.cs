@@ -1,0 +1,69 @@
+using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+
+namespace Coreutil.Fleet.Reservations;
+
+/// <summary>What a command wants, as far as other commands are concerned.</summary>
+/// <param name="Title">Names the command to those that wait for it.</param>
+internal sealed record Intent(string Title, Reservation Needs)
+{
+    /// <summary>
+    /// The change of a command for single units, such as <c>start</c>. It is over at once, and operations take such units in. So it waits
+    /// only for a deployment that it would harm.
+    /// </summary>
+    public Proposal? Units { get; private init; }
+
+    public static Intent Of(Proposal units) =>
+        new($"a command for {units.Changed.FirstOrDefault()?.Name}", Claims.OfUnits(units)) { Units = units };
+}
+
+/// <summary>Decides who waits for whom. The API and the engine both ask here.</summary>
+internal static class Conflicts
+{
+    /// <summary>Returns what the command must wait for, or null if it may proceed.</summary>
+    /// <param name="ticketId">The command's own ticket. Without one it is the last in the queue.</param>
+    public static Blocker? FindBlocker(Intent intent, ClusterState state, string ticketId = "")
+    {
+        var others = state.Tickets.Remove(ticketId).Values.OrderBy(ticket => ticket.Place);
+        if (intent.Units is { } units)
+        {
+            var harmed = state.Deployments.Where(one => intent.Needs.FindConflict(one.Plan.Reservation) is not null)
+                .Where(one => PlannedUnits.IsHarmed(one, units, state));
+            return FindDeployment(intent.Needs, harmed) ?? FindTicket(intent.Needs, others.Where(ticket => ticket.Attempt is not null));
+        }
+
+        ulong place = state.Tickets.GetValueOrDefault(ticketId)?.Place ?? ulong.MaxValue;
+        return FindDeployment(intent.Needs, state.Deployments)
+            ?? FindRun(intent.Needs, state.DataRuns, state)
+            ?? FindTicket(intent.Needs, others.Where(ticket => ticket.Attempt is not null || ticket.Place < place));
+    }
+
+    /// <summary>Returns the deployment that keeps the engine from moving these units, or null.</summary>
+    public static Blocker? FindHolder(IEnumerable<string> units, ClusterState state) =>
+        state.Deployments.IsEmpty ? null : FindDeployment(Claims.OfMove(units, state), state.Deployments);
+
+    public static Blocker? FindEarlier(Deployment deployment, ClusterState state) =>
+        FindDeployment(deployment.Plan.Reservation, state.Deployments.Where(other => other.Number < deployment.Number));
+
+    public static Blocker? FindDeployment(Reservation needs, IEnumerable<Deployment> deployments) => (
+        from one in deployments
+        let resource = needs.FindConflict(one.Plan.Reservation)
+        where resource is not null
+        select new Blocker(one.Title, resource) { Deployment = one.Number, By = one.Plan.By, Abort = one.AbortHint }).FirstOrDefault();
+
+    public static Blocker? FindRun(Reservation needs, IEnumerable<DataRun> runs, ClusterState state) => (
+        from run in runs
+        let resource = needs.FindConflict(Claims.OfDataRun(run, state))
+        where resource is not null
+        select new Blocker(run.Title, resource) { Abort = Hint.Of("data abort", run.Request.Unit) }).FirstOrDefault();
+
+    private static Blocker? FindTicket(Reservation needs, IEnumerable<Ticket> tickets) => (
+        from ticket in tickets
+        let resource = needs.FindConflict(ticket.Reservation)
+        where resource is not null
+        select new Blocker(ticket.Title, resource) { By = ticket.By, Ticket = ticket }).FirstOrDefault();
+}

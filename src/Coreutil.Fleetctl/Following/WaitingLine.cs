@@ -1,0 +1,75 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry.Records;
+
+namespace Coreutil.Fleetctl.Following;
+
+/// <summary>Repeats a request while another operation has what it needs. Each request keeps the command's place in the queue.</summary>
+internal sealed class WaitingLine(IFleetApi api, AppletContext context)
+{
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
+
+    private readonly OperationWatch _watch = new(context, "The request that was waiting has not begun.");
+    private string? _told;
+
+    public Task SendAsync(Func<Task> send, CancellationToken cancel) => SendAsync(
+        async () =>
+        {
+            await send();
+            return true;
+        },
+        cancel);
+
+    public async Task<T> SendAsync<T>(Func<Task<T>> send, CancellationToken cancel)
+    {
+        while (true)
+        {
+            try
+            {
+                return await send();
+            }
+            catch (FleetApiException busy) when (busy.IsBusy)
+            {
+                await WaitAsync(busy.Blocker, busy.Message, cancel);
+            }
+        }
+    }
+
+    /// <summary>Returns the verdict on a command once that need not wait any more.</summary>
+    public async Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel)
+    {
+        var verdict = await api.JudgeAsync(request, cancel);
+        while (verdict.Code == ErrorCode.Busy)
+        {
+            await WaitAsync(verdict.Blocker, verdict.Refusal, cancel);
+            verdict = await api.JudgeAsync(request, cancel);
+        }
+
+        return verdict;
+    }
+
+    private static string Describe(Blocker blocker)
+    {
+        string sender = blocker.By is null ? "It" : $"It comes from {blocker.By}, and";
+        return blocker.Abort is null
+            ? $"Waiting behind {blocker.Title}.\n{sender} needs the {blocker.Resource} too."
+            : $"Waiting for the end of {blocker.Title}.\n{sender} has reserved the {blocker.Resource}. {blocker.Abort} aborts it.";
+    }
+
+    private async Task WaitAsync(Blocker? blocker, string? reason, CancellationToken cancel)
+    {
+        string? subject = blocker?.Title ?? reason;
+        if (subject != _told)
+        {
+            _told = subject;
+            await context.Error.WriteLineAsync(blocker is null ? $"Waiting: {reason}" : Describe(blocker));
+        }
+
+        await Task.Delay(_pause, context.Time, cancel);
+
+        // Unlike the request itself, a read can be repeated until a restarted fleetd answers.
+        await _watch.AskAsync(api.Operations.ListAppsAsync, cancel);
+    }
+}

@@ -1,0 +1,33 @@
+using System.Text.RegularExpressions;
+
+namespace Coreutil.Tests.Shared.Users;
+
+/// <summary>Nobody waits for an unrelated application, and some commands wait for nobody.</summary>
+internal static partial class WaitCheck
+{
+    public static bool HasWaited(string output) => Resource().IsMatch(output);
+
+    public static string? Judge(Order order, string output, Order other)
+    {
+        if (Resource().Match(output) is not { Success: true, Groups: [_, { Value: var resource }] })
+        {
+            return null;
+        }
+
+        if (order.Verb is "stop" or "unload" or "destroy" or "undrain" or "data abort" || order.Arguments.Has("--abort"))
+        {
+            return $"wait: '{order}' must never wait";
+        }
+
+        bool areApart = AppOf(order) is { } own && AppOf(other) is { } others && own != others;
+
+        // The applications meet only by a forgotten --app, by the shop's mistake of taking the blog's route, and in their memory.
+        bool isCommon = resource.Has("without --app") || resource.Has("blog.test") || resource.Has("memory");
+        return areApart && !isCommon ? $"wait: '{order}' waits for the {resource} of '{other}'" : null;
+    }
+
+    private static string? AppOf(Order order) => order.App ?? (order.Secret.Name?.Split('-') is [var app, "key"] ? app : null);
+
+    [GeneratedRegex(@"(?:has reserved the|needs the) (.*?)(?:\. '| too\.)")]
+    private static partial Regex Resource();
+}
