@@ -40,7 +40,13 @@ public sealed record HealthReport(bool IsHealthy)
             return new(IsHealthy: false);
         }
 
-        return new(Text("health") == "true") { Reason = Text("reason"), Alarm = Text("alarm"), Doubt = Text("doubt"), Codes = Text("codes") };
+        return new(Text("health") == "true")
+        {
+            Reason = Text("reason"),
+            Alarm = Text("alarm"),
+            Doubt = Text("doubt"),
+            Codes = Text("codes"),
+        };
 
         string? Text(string name) => JsonFields.Member(answer, name) switch
         {

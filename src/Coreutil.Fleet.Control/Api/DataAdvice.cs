@@ -7,7 +7,7 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Api;
 
-/// <summary>Names the ways out for a unit that cannot reach its data. It offers a command only if that command's planner accepts it.</summary>
+/// <summary>Names the ways out for a unit that cannot reach its data. It offers only commands that their planners accept.</summary>
 internal sealed class DataAdvice(ClusterState state)
 {
     /// <summary>Continues the refusal of a file that names data which its unit cannot reach.</summary>

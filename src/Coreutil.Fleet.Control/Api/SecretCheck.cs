@@ -29,7 +29,8 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
 
         return verdict;
 
-        bool IsPresent(SecretUse use) => SecretUse.Of(proposal.Before, now).Any(old => (old.Secret, old.Reader) == (use.Secret, use.Reader));
+        bool IsPresent(SecretUse use) =>
+            SecretUse.Of(proposal.Before, now).Any(old => (old.Secret, old.Reader) == (use.Secret, use.Reader));
     }
 
     /// <summary>Judges new values against the present uses.</summary>

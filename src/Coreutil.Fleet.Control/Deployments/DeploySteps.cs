@@ -229,7 +229,8 @@ public static class DeploySteps
         }
 
         return steps.Exists(step => step.Target == TargetState.Launched)
-            ? $"{name}: it is stopped, and this file has not succeeded: run {Hint.Of("start", name)} and deploy again, or leave the file out"
+            ? $"{name}: it is stopped, and this file has not succeeded: "
+                + $"run {Hint.Of("start", name)} and deploy again, or leave the file out"
             : null;
     }
 

@@ -66,6 +66,6 @@ internal static class UnitWarnings
             Hosts = snapshot.Hosts,
             Drains = snapshot.Drains,
         };
-        return DataTexts.FindWarning(job, machineId, state, "started");
+        return DataTexts.FindWarning(job, machineId, state, "started")?.ToString();
     }
 }

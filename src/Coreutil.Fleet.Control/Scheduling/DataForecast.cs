@@ -14,6 +14,10 @@ public sealed record DataNotice(string Unit, string Text, bool IsWaiting)
     /// <inheritdoc cref="DataWait.Keeper"/>
     [JsonIgnore]
     public string? Keeper { get; init; }
+
+    /// <summary>The text without its advice.</summary>
+    [JsonIgnore]
+    public string Cause { get; init; } = Text;
 }
 
 /// <summary>Finds the wanted units that lack their data, or will lack it once they are placed.</summary>
@@ -52,8 +56,14 @@ internal static class DataForecast
             return new(job.Name, wait.Cause, IsWaiting: true) { Keeper = wait.Keeper };
         }
 
-        string? warning = machineId is null ? DataTexts.FindRisk(job, state) : DataTexts.FindWarning(job, machineId, state, "starts");
-        return warning is null ? null : new(job.Name, warning, IsWaiting: false) { Owner = FindDistantOwner(job, machineId, state) };
+        var warning = machineId is null ? null : DataTexts.FindWarning(job, machineId, state, "starts");
+        string? text = machineId is null ? DataTexts.FindRisk(job, state) : warning?.ToString();
+        if (text is null)
+        {
+            return null;
+        }
+
+        return new(job.Name, text, IsWaiting: false) { Owner = FindDistantOwner(job, machineId, state), Cause = warning?.Cause ?? text };
     }
 
     private static string? FindDistantOwner(Job job, string? machineId, ClusterState state) => DataView.Of(job, state)

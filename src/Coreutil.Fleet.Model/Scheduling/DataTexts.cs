@@ -12,6 +12,14 @@ public sealed record DataWait(string Cause, string Keeper)
     public override string ToString() => Cause;
 }
 
+/// <summary>A unit runs without a part of its data.</summary>
+/// <param name="Cause">Continues a sentence that begins with the unit's name.</param>
+/// <param name="Advice">Holds once the unit is on that machine.</param>
+public sealed record DataWarning(string Cause, string Advice)
+{
+    public override string ToString() => $"{Cause}: {Advice}";
+}
+
 /// <summary>What commands, <c>why</c> and <c>status</c> say about data. A warning or a wait continues the name of its unit.</summary>
 public static class DataTexts
 {
@@ -72,7 +80,7 @@ public static class DataTexts
 
     /// <summary>Returns null if the job has its data on this machine, and no second copy awaits a choice.</summary>
     /// <param name="verb">"starts" or "started".</param>
-    public static string? FindWarning(Job job, string machineId, ClusterState state, string verb)
+    public static DataWarning? FindWarning(Job job, string machineId, ClusterState state, string verb)
     {
         if (state.Data.IsEmpty || DataView.Of(job, state) is not [_, ..] views)
         {
@@ -87,7 +95,7 @@ public static class DataTexts
             string places = string.Join(", and ", missed.Select(view => Where(view, state)));
             bool hasReturned = away.Uses.Any(use => use.Unit == job.Name && use.Machine == machineId && use.HasReturned);
             string what = hasReturned ? $"has two copies: it continues with what it began {how}" : $"{verb} {how}";
-            return $"{what} on {here}, and {places}: {AdviseAway(job, away, machineId, state)}";
+            return new($"{what} on {here}, and {places}", AdviseAway(job, away, machineId, state));
         }
 
         if (Array.Find(views, view => view.Unchosen.Length > 0) is not { Unchosen: [var second, ..] } split)
@@ -95,8 +103,9 @@ public static class DataTexts
             return null;
         }
 
-        return $"has two copies of {split.Place}: it uses the one on {here}, which lacks what was written on "
-            + $"{Label(second.Machine, state)}: {Choice(NameToType(job, split), machineId, second.Machine, state)}";
+        return new(
+            $"has two copies of {split.Place}: it uses the one on {here}, which lacks what was written on {Label(second.Machine, state)}",
+            Choice(NameToType(job, split), machineId, second.Machine, state));
     }
 
     private static string AdviseAway(Job job, DataView view, string machineId, ClusterState state)

@@ -80,7 +80,8 @@ internal static class JournalCommand
         {
             null => $"Unit {name} does not exist.",
             _ when machines.IsEmpty && asked.Unknown is { } unknown => $"Error retrieving journal: {unknown}",
-            _ when machines.IsEmpty || (!isGlobal && unit.CurrentState is null or "inactive") => $"Unit {name} does not appear to be running.{WhyCommand.Pointer(unit)}",
+            _ when machines.IsEmpty || (!isGlobal && unit.CurrentState is null or "inactive") =>
+                $"Unit {name} does not appear to be running.{WhyCommand.Pointer(unit)}",
             _ when machines.Length > 1 && request.IsFollowing => $"Unit {name} runs on {machines.Length} machines: name one with --machine to follow its journal there.",
             _ => null,
         };

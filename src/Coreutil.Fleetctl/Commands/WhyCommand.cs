@@ -71,7 +71,8 @@ internal static class WhyCommand
     }
 
     /// <summary>Returns a hint for a unit that should run but has no machine.</summary>
-    public static string Pointer(UnitEntry? unit) => unit is null or { DesiredState: "inactive" } ? "" : $" See {Hint.Of("why", unit.Name)}.";
+    public static string Pointer(UnitEntry? unit) =>
+        unit is null or { DesiredState: "inactive" } ? "" : $" See {Hint.Of("why", unit.Name)}.";
 
     private static string Write(PlacementReport report, IReadOnlyCollection<MachineEntry> machines, Terminal? terminal)
     {

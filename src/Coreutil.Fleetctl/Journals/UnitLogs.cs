@@ -58,7 +58,8 @@ internal sealed class UnitLogs(IFleetApi api, AppletContext context, IReadOnlyLi
         foreach (string name in names.Select(UnitName.Mangle).Except(found).Where(name => sources.Length == 0 || _names.Contains(name)))
         {
             _ = await api.FindUnitAsync(name, cancel) ?? throw new FleetApiException($"unit {name} does not exist") { Advice = "See 'fleetctl list-unit-files'." };
-            await TellAsync($"Unit {name} is {(machine.Length == 0 ? "on no machine" : $"not on machine {machine}")}. See {Hint.Of("why", name)}.");
+            string place = machine.Length == 0 ? "on no machine" : $"not on machine {machine}";
+            await TellAsync($"Unit {name} is {place}. See {Hint.Of("why", name)}.");
             isComplete = false;
         }
 

@@ -28,7 +28,8 @@ internal sealed class CommandCheck
             }
         }
 
-        bool mustWait = step.Parts.All(one => one.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set");
+        bool mustWait = step.Parts.All(
+            one => one.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set");
 
         // docs/reference/operations.md: a run that begins while the order to stop is on its way can be cut short.
         var stopped = step.Stopped.Except(step.Parts.All(one => one.Order.Verb == "deploy") ? [] : step.Started);

@@ -51,7 +51,8 @@ internal sealed class DataCheck
                 yield return fault;
             }
 
-            if (_chosen.Remove(start.Data) || !IsStrayJob(start, step.After))
+            bool usesChoice = !IsBeforeChoice(start, step) && _chosen.Remove(start.Data);
+            if (usesChoice || !IsStrayJob(start, step.After))
             {
                 _newest[start.Data] = start;
             }
@@ -67,6 +68,11 @@ internal sealed class DataCheck
         var services = Array.FindAll(sight.Starts[..start.Serial], use => use.Data == start.Data && use.Tag.IsService);
         return services.Length > 0 && services.All(use => use.Machine != start.Machine);
     }
+
+    /// <summary>A choice that has waited for the other user's operation follows the starts of that operation.</summary>
+    private static bool IsBeforeChoice(ProgramStart start, Step step) =>
+        step.Parts.Any(part => part.Order.Verb.Has("data ") && part.Order.Units.Contains(start.Unit) && WaitCheck.HasWaited(part.Output))
+        && step.Started.Any(later => later.Data == start.Data && later.Machine != start.Machine && later.Serial > start.Serial);
 
     private string? FindSecondWriter(ProgramStart start, Sight sight)
     {
@@ -139,7 +145,7 @@ internal sealed class DataCheck
     private string? FindLoss(ProgramStart start, Step step)
     {
         bool isWarned = _warned.Contains(start.Unit);
-        if (_chosen.TryGetValue(start.Data, out string? chosen))
+        if (!IsBeforeChoice(start, step) && _chosen.TryGetValue(start.Data, out string? chosen))
         {
             return chosen is null || chosen == start.Machine || isWarned ? null : $"choice: {start} ignores the choice of {chosen}";
         }

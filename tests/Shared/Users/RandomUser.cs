@@ -91,7 +91,7 @@ internal sealed class RandomUser
         < 37 => AbortAsync(app),
         < 38 => Session.RunAsync(UserOrders.RestartAll(app)),
         < 55 => WithAnyAsync(app, unit => !unit.IsTemplate, unit => Session.RunAsync(_orders.AnyFor(unit))),
-        < 58 => Session.RunAsync(_orders.FromFile(app)),
+        < 58 => Session.RunAsync(_orders.FromFile(app, Sight)),
         < 65 => WithAnyAsync(app, unit => unit.IsTemplate, ScaleAsync),
         < 70 => RecreateAsync(app),
         < 77 => WithAnyAsync(app, IsPlacedDatabase, unit => EvacuateAsync(app, unit)),

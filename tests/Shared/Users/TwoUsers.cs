@@ -82,7 +82,7 @@ internal sealed class TwoUsers(
         < 4 when FindAny(app, unit => unit is { IsTemplate: false, Tag.Role: Role.Database }) is { } one => orders.ChooseData(one, Sight),
         < 5 when FindAny(app, unit => unit.IsTemplate) is { } template => orders.AddInstance(template),
         < 10 when FindAny(app, unit => !unit.IsTemplate) is { } unit => orders.AnyFor(unit),
-        _ => orders.FromFile(app),
+        _ => orders.FromFile(app, Sight),
     };
 
     private ListedUnit? FindAny(AppFiles app, Predicate<ListedUnit> fits)

@@ -52,15 +52,16 @@ internal sealed class UserOrders(IUserCluster cluster, SeededRandom random)
     };
 
     /// <summary>Gives one file to a command of fleet 1.0, often without <c>--app</c>.</summary>
-    public Order FromFile(AppFiles app)
+    public Order FromFile(AppFiles app, Sight sight)
     {
         string file = random.Of<UserFile>(app.Files).Name.Replace("@", "@1", StringComparison.Ordinal);
         string name = file.Replace(".container", ".service", StringComparison.Ordinal);
         string options = random.Of("", "--replace", $"--app {app.Name}");
+        bool isAdopted = sight.Units.Any(unit => unit.Owner == app.Name && unit.Stem == name.Split('@', '.')[0]);
         return new(random.Of("submit", "load", "start"), $"{options} {Path.Combine(app.Folder, file)}")
         {
             App = app.Name,
-            Units = [options.Has("--app") ? $"{app.Name}-{name}" : name],
+            Units = [options.Has("--app") && !isAdopted ? $"{app.Name}-{name}" : name],
             Interrupt = _longestWait,
         };
     }

@@ -20,9 +20,11 @@ internal sealed class AbsentDataRule : IAdmissionRule
         }
 
         var notices = DataForecast.Of(ClusterState.Of(proposal.Before) with { Jobs = proposal.UnitsAfter });
-        foreach (var (unit, text, isWaiting) in notices.Where(notice => units.Contains(notice.Unit)))
+        foreach (var notice in notices.Where(notice => units.Contains(notice.Unit)))
         {
-            yield return new(unit, $"{unit} {text}", unit) { Weight = isWaiting ? Weight.Always : Weight.Warning };
+            // No command can choose a copy that does not exist yet, so the advice follows at the end of the deployment.
+            var weight = notice.IsWaiting ? Weight.Always : Weight.Warning;
+            yield return new(notice.Unit, $"{notice.Unit} {notice.Cause}", notice.Unit) { Weight = weight };
         }
     }
 

@@ -46,7 +46,8 @@ internal sealed partial class LiveDataRule : IAdmissionRule
     }
 
     /// <summary>A socket may start a loaded service at any time, unless a user has stopped it.</summary>
-    private static bool IsLive(Job job) => job is { TargetState: not TargetState.Inactive, IsStopped: false, Requirements: { IsOneTime: false, IsOneshot: false } };
+    private static bool IsLive(Job job) =>
+        job is { TargetState: not TargetState.Inactive, IsStopped: false, Requirements: { IsOneTime: false, IsOneshot: false } };
 
     private static bool IsCopy(Job run, Job service)
     {

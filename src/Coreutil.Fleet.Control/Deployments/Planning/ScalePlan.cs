@@ -70,7 +70,8 @@ public static class ScalePlan
         // The last instance may hold the only copy of the unit file, so a count of 0 needs the template too.
         if (!hasTemplate && (count == 0 || count > present.Length))
         {
-            return ([], $"the template {template} is neither in the cluster nor a local file\nStore it with {Hint.Of("submit", template)}.");
+            string advice = $"Store it with {Hint.Of("submit", template)}.";
+            return ([], $"the template {template} is neither in the cluster nor a local file\n{advice}");
         }
 
         if (ranked.Skip(count).LastOrDefault(one => one.Requirements.IsSticky) is { } sticky)

@@ -19,8 +19,8 @@ internal static class TriggeredStates
         var adopted = scope.Adopted.ToHashSet();
         var unsettled = FindUnsettled(snapshot);
 
-        // A rollback launches a service again even if the new trigger stays.
-        var relaunched = (undone?.Steps ?? []).Where(step => step.IsDemoting).Select(step => step.Unit).ToHashSet();
+        // A rollback returns each service to its former state, whichever triggers stay or come back.
+        var former = undone?.Steps.Where(step => step.FromTarget is not null).ToLookup(step => step.Unit, step => step.FromTarget);
         var units = scope.Proposal.UnitsAfter;
         foreach (var job in snapshot.Jobs.Values.Where(IsCandidate))
         {
@@ -32,7 +32,8 @@ internal static class TriggeredStates
             // A command that has lost its trigger earlier is launched when it becomes a service.
             bool endsAsCommand = job.App is not null && !hasTrigger && IsCommand(job) && !IsCommand(next);
             bool isDue = hasFile ? hasChanged || endsAsCommand || unsettled.Contains(job.Name) : hasChanged && hasTrigger;
-            var wanted = hasTrigger && !relaunched.Contains(job.Name) ? TargetState.Loaded : TargetState.Launched;
+            var usual = hasTrigger ? TargetState.Loaded : TargetState.Launched;
+            var wanted = former is null ? usual : former[job.Name].FirstOrDefault() ?? job.TargetState;
             if (!isDue || job.TargetState == wanted)
             {
                 continue;
@@ -51,7 +52,7 @@ internal static class TriggeredStates
             {
                 overrides.Remarks.Add($"{job.Name} stays launched beside its timer, socket or path, because it has Route=.");
             }
-            else if (wanted == TargetState.Loaded || undone is null || relaunched.Contains(job.Name))
+            else
             {
                 overrides.Targets[job.Name] = wanted;
                 StopPrunedSockets(overrides, before[job.Name]);

@@ -64,7 +64,8 @@ internal sealed class ExecHandler(
         if (registry.Snapshot.Machines.GetValueOrDefault(where) is { } old && old.Revision < needed)
         {
             string reason = $"Machine({where}) has {Revisions.Describe(old.Revision)}, which is too old for {feature}";
-            return ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, $"{reason}: upgrade it, or use 'fleetctl ssh'", ErrorCode.TooOld);
+            string refusal = $"{reason}: upgrade it, or use 'fleetctl ssh'";
+            return ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, refusal, ErrorCode.TooOld);
         }
 
         return action == Forward

@@ -15,7 +15,7 @@ public sealed class RegistryDataTests
     public RegistryDataTests()
     {
         _fleet.Add("db", Service("Backup=vault", "db wal"), on: "m2");
-        _api = new(_fleet.Writer, _ => Task.FromResult(_fleet.Registry), _fleet.Time)
+        _api = new(_fleet.Writer, _ => Task.FromResult(_fleet.Registry with { Tickets = _fleet.Written.Tickets }), _fleet.Time)
         {
             HasFilesAsync = (machineId, place, _) => Task.FromResult<bool?>((machineId, place.Name) == ("m3", "db")),
         };

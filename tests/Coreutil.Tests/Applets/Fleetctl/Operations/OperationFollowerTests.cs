@@ -58,7 +58,8 @@ public sealed class OperationFollowerTests
     private void Begin()
     {
         var follower = new OperationFollower(_screen.Context, advice: "", TimeSpan.FromSeconds(10));
-        _thread.Run(() => _following = follower.RunAsync(new FakeFleetApi { Operations = _fleetd }, new(OperationKind.Restart), CancellationToken.None));
+        var api = new FakeFleetApi { Operations = _fleetd };
+        _thread.Run(() => _following = follower.RunAsync(api, new(OperationKind.Restart), CancellationToken.None));
     }
 
     private void Pass(int seconds)

@@ -26,7 +26,7 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
     [Theory]
     [InlineData("once", nameof(Mistake.IgnoreConditions), 1)]
     [InlineData("firing", nameof(Mistake.FireWithoutClaim), 1)]
-    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 14)]
+    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 23)]
     [InlineData("beside", nameof(Mistake.LoseAStart), 11)]
     [InlineData("secret", nameof(Mistake.KeepOldCredentials), 1)]
     [InlineData("moves", nameof(Mistake.ForgetRepairs), 5)]

@@ -21,7 +21,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
-    [InlineData("available", nameof(Mistake.PassEveryCheck), 22)]
+    [InlineData("available", nameof(Mistake.PassEveryCheck), 38)]
     [InlineData("available", nameof(Mistake.StopTheNeighbours), 4)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]

@@ -47,6 +47,7 @@ public sealed class RealPlacementTests : IDisposable
     public void A_unit_that_is_with_the_data_stays_and_says_why()
     {
         var job = ("dump", Text("dump", "Once=true", "Type=oneshot\nStateDirectory=a\n"));
+        _fleet.Release(_database);
         string text = _fleet.Release(_database, Web(1, "a"), job, ("tar", Text("tar", "", "StateDirectory=a\n")), ("tar.timer", Timer));
         Array.ForEach(["it is a single service", "it is a command", "a timer, socket or path starts it"], text.Says);
         Assert.All(_fleet.Registry.Jobs.Values, unit => Assert.Equal("m2", unit.TargetMachine ?? "m2"));
@@ -95,9 +96,9 @@ public sealed class RealPlacementTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Sticky=true\nInstances=2\nMachineID=m1", 0)]
+    [InlineData("Sticky=true\nInstances=4", 0)]
     [InlineData("Sticky=true\nInstances=3\nPort=auto", 0)]
-    [InlineData("Sticky=strict\nInstances=2\nMachineID=m1", 1)]
+    [InlineData("Sticky=strict\nInstances=4", 1)]
     public void Instances_may_name_one_directory_unless_they_are_strict(string demands, int code) =>
         _fleet.Expect(code, _fleet.Deploy("a", ("web@", Text("web", demands, "StateDirectory=up\n")))).Says("shares StateDirectory=up");
 
