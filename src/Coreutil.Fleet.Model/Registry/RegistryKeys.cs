@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 

@@ -1,5 +1,4 @@
 using Coreutil.FunctionalTests.Upgrades;
-using Coreutil.Tests.Shared;
 using Coreutil.Tests.Shared.Users;
 
 namespace Coreutil.FunctionalTests.Users;
