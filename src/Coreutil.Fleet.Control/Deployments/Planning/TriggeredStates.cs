@@ -48,7 +48,7 @@ internal static class TriggeredStates
                 string start = Hint.Of("start", job.Name);
                 overrides.Remarks.Add($"{job.Name} is a command without a timer, socket or path, and does not run until {start}.");
             }
-            else if (wanted == TargetState.Loaded && !next.Application.Routes.IsEmpty && !IsCommand(next))
+            else if (wanted == TargetState.Loaded && undone is null && !next.Application.Routes.IsEmpty && !IsCommand(next))
             {
                 overrides.Remarks.Add($"{job.Name} stays launched beside its timer, socket or path, because it has Route=.");
             }

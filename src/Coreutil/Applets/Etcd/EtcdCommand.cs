@@ -35,7 +35,7 @@ internal static partial class EtcdCommand
         if (settings.Failure is { } failure)
         {
             LogBadFlags(logger, failure);
-            if (failure.StartsWith(EtcdSettings.AdvertiseRequired, StringComparison.Ordinal))
+            if (settings.LacksAdvertisedUrls)
             {
                 LogAdvertise(logger);
             }

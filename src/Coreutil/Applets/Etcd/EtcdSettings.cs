@@ -14,7 +14,8 @@ namespace Coreutil.Applets.Etcd;
 /// <summary>The result of reading flags and environment: the configuration and warnings, or the error message.</summary>
 internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, ImmutableArray<string> Warnings, string? Failure)
 {
-    public const string AdvertiseRequired = "-advertise-client-urls is required when -listen-client-urls is set explicitly";
+    /// <summary>The failure is the one to which upstream etcd adds an explanation.</summary>
+    public bool LacksAdvertisedUrls { get; private init; }
 
     /// <inheritdoc cref="GivenFlags.Notes"/>
     public ImmutableArray<string> Notes { get; private init; } = [];
@@ -43,7 +44,10 @@ internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, 
         }
         catch (FormatException wrong)
         {
-            return new EtcdSettings(new EtcdConfig(), new Joining(), [.. sources.Warnings], wrong.Message);
+            return new EtcdSettings(new EtcdConfig(), new Joining(), [.. sources.Warnings], wrong.Message)
+            {
+                LacksAdvertisedUrls = wrong is NotAdvertisedException,
+            };
         }
     }
 
@@ -162,7 +166,7 @@ internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, 
         bool mayBeProxy = Text(given, "proxy") != "off" || (Text(given, "discovery").Length > 0 && Text(given, "discovery-fallback") == "proxy");
         if (given.ContainsKey("listen-client-urls") && !given.ContainsKey("advertise-client-urls") && !mayBeProxy)
         {
-            throw new FormatException(AdvertiseRequired);
+            throw new NotAdvertisedException();
         }
 
         ulong heartbeat = Number(given, "heartbeat-interval");
@@ -277,3 +281,5 @@ internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, 
             ? address
             : throw new FormatException($"invalid value {GoQuote.Quote(text)} for flag -{name}: it must be ip:port");
 }
+    private sealed class NotAdvertisedException()
+        : FormatException("-advertise-client-urls is required when -listen-client-urls is set explicitly");

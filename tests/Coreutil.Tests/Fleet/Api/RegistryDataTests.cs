@@ -143,8 +143,7 @@ public sealed class RegistryDataTests
     public async Task A_move_with_nothing_to_do_leaves_the_record_alone()
     {
         Assert.True((await _api.BeginDataRunAsync(_move with { MachineId = "m2" }, Cancel)).IsOver);
-
-        Assert.Empty(_fleet.Store.History);
+        Assert.Empty(_fleet.Written.Backups);
     }
 
     [Fact]

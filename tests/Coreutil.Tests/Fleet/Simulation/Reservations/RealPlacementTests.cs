@@ -143,6 +143,34 @@ public sealed class RealPlacementTests : IDisposable
     }
 
     [Fact]
+    public void A_rollback_that_brings_a_timer_back_stops_no_service_that_ran_beside_it()
+    {
+        var service = ("report", Text("report"));
+        _fleet.Release(service);
+        _fleet.Release(service, ("report.timer", Timer));
+        _fleet.Type("rollback --app a");
+        _fleet.Release(service);
+
+        _fleet.Type("rollback --app a");
+
+        Assert.Equal(TargetState.Launched, _fleet.Registry.Jobs["a-report.service"].TargetState);
+    }
+
+    [Fact]
+    public void A_rollback_from_a_service_to_a_command_does_not_run_it()
+    {
+        var command = ("purge", Text("purge", "", "Type=oneshot\n"));
+        _fleet.Release(command, ("purge.timer", Timer));
+        _fleet.Release(command);
+        _fleet.Release(("purge", Text("daemon")));
+
+        _fleet.Type("rollback --app a");
+
+        Assert.Empty(_fleet.Runs);
+        Assert.Equal(TargetState.Loaded, _fleet.Registry.Jobs["a-purge.service"].TargetState);
+    }
+
+    [Fact]
     public void An_adopted_volume_keeps_its_name_although_a_neighbour_had_the_longer_one_later()
     {
         string database = _fleet.Write("db.container", ContainerText("db", "data"));
