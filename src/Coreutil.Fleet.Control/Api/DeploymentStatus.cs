@@ -55,6 +55,7 @@ public static class DeploymentStatus
             { FromTarget: not null } => "now launched",
             { Target: TargetState.Loaded } or { Runs: not null, RunsOnce: false } when job is { HasRun: true } =>
                 "it has run, and does not run again",
+            { Target: not TargetState.Launched } when job is { TargetState: TargetState.Launched, RunsOnce: false } => "started meanwhile",
             { Target: TargetState.Loaded } => "only loaded, so not tested",
             { Target: TargetState.Inactive } when !UnitName.IsTemplate(step.Unit) => "not loaded, so not tested",
             { Renames: { } old } => $"with the data of {old.Unit}",

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Ingress.Routing;
@@ -115,6 +116,7 @@ public sealed partial class RegistryOperations
             $"a restart needs 1 to {OperationRequest.MaxUnits} units",
         { Kind: OperationKind.Drain, Machines: [] } => "a drain needs machines",
         { Kind: not OperationKind.Drain, Limits.IsSurge: true } => "only a drain takes isSurge",
+        { Kind: OperationKind.Scale } when ScalePlan.WhyMalformed(request) is { } malformed => malformed,
         { Kind: OperationKind.Rebalance, Count: < 1 } => "the count of a rebalance must be at least 1",
         { Kind: OperationKind.Restart or OperationKind.Scale or OperationKind.Rebalance or OperationKind.Drain } =>
             request.Units.Select(UnitName.Refusal).FirstOrDefault(reason => reason is not null),
@@ -167,7 +169,8 @@ public sealed partial class RegistryOperations
         }
 
         var (steps, refusal) = OperationStages.Plan(request, state);
-        ThrowIfRefused(refusal);
+        bool lacksUnit = request.Units.Except(request.Files.Select(file => file.Name)).Any(unit => !state.Jobs.ContainsKey(unit));
+        ThrowIfRefused(refusal, lacksUnit ? ErrorCode.NotFound : ErrorCode.Conflict);
         return steps;
     }
 
@@ -239,17 +242,22 @@ public sealed partial class RegistryOperations
             Unhealthy = hasBegun && !deployment.IsRestoring ? reason : null,
             DownRoutes = FindDownRoutes(deployment.Plan, snapshot),
             OpenRoutes = hasFailed ? FindOpenRoutes(deployment.Plan, snapshot) : null,
-            Warnings = status.Phase == OperationPhase.Restored ? FindUntested(deployment.Plan, state) : null,
+            Warnings = status.Phase == OperationPhase.Restored ? FindUnrestored(deployment.Plan, state) : null,
         };
 
         bool HasFinished(OperationStep step) => step.Note is null && state.Jobs.TryGetValue(step.Unit, out var ended)
             && Readiness.HasFinished(state, ended, step.Machine ?? ended.TargetMachine);
     }
 
-    private static string[]? FindUntested(DeployPlan plan, ClusterState state)
+    private static string[]? FindUnrestored(DeployPlan plan, ClusterState state)
     {
         var lost = (plan.Files?.Keys.AsEnumerable() ?? []).Union(plan.Steps.Select(step => step.Unit)).Where(new LostMachines(state).Have);
-        string[] warnings = [.. lost.Select(unit => $"{unit} is on a machine that does not answer: see {Hint.Of("why", unit)}")];
+        var gone = plan.Steps.Where(step => step.From is not null && !state.Jobs.ContainsKey(step.Unit)).Select(step => step.Unit);
+        string[] warnings =
+        [
+            .. lost.Select(unit => $"{unit} is on a machine that does not answer: see {Hint.Of("why", unit)}"),
+            .. gone.Distinct().Select(unit => $"{unit} was destroyed meanwhile, and does not come back"),
+        ];
         return warnings.Length == 0 ? null : warnings;
     }
 

@@ -11,6 +11,9 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
     /// <summary>The number and the phase of the last deployment, such as <c>3 done</c>.</summary>
     public string Deployment { get; init; } = "";
 
+    /// <summary>The same for each earlier deployment that is still under way.</summary>
+    public string[] OtherDeployments { get => field ?? []; init; }
+
     /// <summary>The same for each deployment in the history, for the events.</summary>
     [JsonIgnore]
     public IEnumerable<string> Deployments { get; init; } = [];

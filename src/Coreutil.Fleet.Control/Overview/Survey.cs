@@ -37,6 +37,7 @@ public static class Survey
         return new([.. snapshot.Machines.Keys.Concat(lost).Order(StringComparer.Ordinal).Select(id => MachineOf(snapshot, id, [.. byMachine[id]]))], units, [])
         {
             Deployment = snapshot.Deployments.Values.LastOrDefault()?.Summary ?? "",
+            OtherDeployments = [.. snapshot.Deployments.Values.SkipLast(1).Where(one => !one.Progress.IsOver).Select(one => one.Summary)],
             Deployments = snapshot.Deployments.Values.Select(deployment => deployment.Summary),
             HaltedDrains = HaltedDrain.Among(snapshot.Drains),
         };

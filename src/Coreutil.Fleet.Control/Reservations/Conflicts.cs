@@ -37,9 +37,9 @@ internal static class Conflicts
         }
 
         ulong place = state.Tickets.GetValueOrDefault(ticketId)?.Place ?? ulong.MaxValue;
-        return FindDeployment(intent.Needs, state.Deployments)
-            ?? FindRun(intent.Needs, state.DataRuns, state)
-            ?? FindTicket(intent.Needs, others.Where(ticket => ticket.Attempt is not null || ticket.Place < place));
+        var earlier = others.Where(ticket => ticket.Attempt is not null || ticket.Place < place);
+        var blocker = FindOperation(intent.Needs, state) ?? FindTicket(intent.Needs, earlier);
+        return blocker?.Ticket is { } queued ? blocker with { WaitsFor = FindOperation(queued.Reservation, state) } : blocker;
     }
 
     /// <summary>Returns the deployment that keeps the engine from moving these units, or null.</summary>
@@ -60,6 +60,9 @@ internal static class Conflicts
         let resource = needs.FindConflict(Claims.OfDataRun(run, state))
         where resource is not null
         select new Blocker(run.Title, resource) { Abort = Hint.Of("data abort", run.Request.Unit) }).FirstOrDefault();
+
+    private static Blocker? FindOperation(Reservation needs, ClusterState state) =>
+        FindDeployment(needs, state.Deployments) ?? FindRun(needs, state.DataRuns, state);
 
     private static Blocker? FindTicket(Reservation needs, IEnumerable<Ticket> tickets) => (
         from ticket in tickets

@@ -6,7 +6,10 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Secrets;
+using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Loading;
@@ -92,6 +95,7 @@ internal static class SecretCommand
 
         if (request.IsDryRun)
         {
+            await CheckValuesAsync(api, context, new(values, request.Pace, IsDryRun: true), cancel);
             await TellUsersAsync(context, values.Keys, await api.Secrets.ListSecretsAsync(cancel));
             return ExitCode.Success;
         }
@@ -140,6 +144,25 @@ internal static class SecretCommand
         }
 
         return pairs.Count(pair => pair[1] == "-") > 1 ? "Only one value can come from standard input" : null;
+    }
+
+    /// <summary>An older fleetd is not asked, because it would ignore the dry run and set the values.</summary>
+    private static async Task CheckValuesAsync(IFleetApi api, AppletContext context, SecretsRequest trial, CancellationToken cancel)
+    {
+        if (!await new FleetdRevision(api).HasAsync(Revisions.Release06, cancel))
+        {
+            return;
+        }
+
+        try
+        {
+            await AdmissionCheck.WarnAsync(context, (await api.Secrets.SetSecretsAsync(trial, cancel)).Warnings);
+        }
+        catch (FleetApiException refused) when (refused.Code != ErrorCode.SecretInvalid)
+        {
+            // The list of users needs neither the key nor the right to write.
+            await context.Error.WriteLineAsync($"WARNING: without --dry-run this would fail at present: {refused.Message}");
+        }
     }
 
     private static async Task TellUsersAsync(AppletContext context, IEnumerable<string> names, SecretEntry[] secrets)

@@ -102,6 +102,7 @@ internal sealed partial class StatusOverview(AppOption app)
         ]);
         return $"Machines: {CountMachines(overview)}\nUnits: {string.Join(", ", counts.Select(count => $"{count.Value} {count.Key}"))}\n"
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
+            + string.Concat(overview.OtherDeployments.Select(other => $"Earlier deployment: {Cell(other)}\n"))
             + string.Concat((overview.HaltedDrains ?? []).Select(drain => Cell($"Halted drain of {drain.Machine}: {drain.Reason}") + "\n"))
             + $"etcd: {PlainText.Of(etcd.Summary)}\n"
             + AlertsOf(overview)

@@ -16,20 +16,26 @@ public sealed record ScaledInstance(string Name, XFleetRequirements Requirements
 /// <summary>Plans the steps that give a template a number of numbered instances.</summary>
 public static class ScalePlan
 {
+    internal static string? WhyMalformed(OperationRequest request) =>
+        request is { Units: [var template], Count: >= 0 and <= OperationRequest.MaxUnits } && UnitName.IsTemplate(template)
+            ? null
+            : $"a scale needs one template and a count from 0 to {OperationRequest.MaxUnits}";
+
     /// <param name="heirs">The instances that a rename needs. They are created before any other.</param>
     internal static (ImmutableArray<OperationStep> Steps, string? Refusal) For(
         OperationRequest request, ClusterState state, IEnumerable<string>? heirs = null)
     {
-        if (request is not { Units: [var template], Count: >= 0 and <= OperationRequest.MaxUnits } || !UnitName.IsTemplate(template))
+        if (WhyMalformed(request) is { } malformed)
         {
-            return ([], $"a scale needs one template and a count from 0 to {OperationRequest.MaxUnits}");
+            return ([], malformed);
         }
 
+        string template = request.Units[0];
         var unavailable = new StopRule(state).AllUnavailable.Select(one => one.Instance.Unit).ToHashSet(StringComparer.Ordinal);
         var instances = state.Jobs.Values.Where(job => UnitName.Template(job.Name) == template).Select(Describe);
         bool hasTemplate = state.Jobs.ContainsKey(template) || request.Files.Any(file => file.Name == template);
         string[] withData = [.. heirs ?? [], .. FormerInstances.Of(template, state)];
-        var plan = For(template, request.Count.Value, [.. instances], hasTemplate, withData);
+        var plan = For(template, request.Count!.Value, [.. instances], hasTemplate, withData);
         var surplus = plan.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => state.Jobs[step.Unit]);
         if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
         {

@@ -281,5 +281,6 @@ internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, 
             ? address
             : throw new FormatException($"invalid value {GoQuote.Quote(text)} for flag -{name}: it must be ip:port");
 }
-    private sealed class NotAdvertisedException()
-        : FormatException("-advertise-client-urls is required when -listen-client-urls is set explicitly");
+
+file sealed class NotAdvertisedException()
+    : FormatException("-advertise-client-urls is required when -listen-client-urls is set explicitly");

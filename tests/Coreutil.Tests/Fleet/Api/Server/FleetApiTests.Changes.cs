@@ -80,6 +80,8 @@ public sealed partial class FleetApiTests
     [InlineData("GET", "x-deployments/9", "", 409, "not-found")]
     [InlineData("GET", "x-units/none.service/why", "", 404, "not-found")]
     [InlineData("POST", "x-operations", """{"kind":"Restart"}""", 409, "invalid")]
+    [InlineData("POST", "x-operations", """{"kind":"Restart","units":["none.service"]}""", 409, "not-found")]
+    [InlineData("POST", "x-operations", """{"kind":"Scale","units":["a@.service"],"count":-1}""", 409, "invalid")]
     [InlineData("POST", "x-data/forget", """{"name":"a.service","dryRun":true}""", 400, "invalid")]
     [InlineData("POST", "x-operations", """{"kind":"Drain","machines":["m1"],"dryRun":"yes"}""", 400, "invalid")]
     [InlineData("POST", "x-operations", """{"kind":"Drain","machines":["m1"],"dryRun":true}""", 200, null)]

@@ -163,6 +163,7 @@ public sealed class RealPlacementTests : IDisposable
         _fleet.Release(command, ("purge.timer", Timer));
         _fleet.Release(command);
         _fleet.Release(("purge", Text("daemon")));
+        _fleet.Runs.Clear();
 
         _fleet.Type("rollback --app a");
 

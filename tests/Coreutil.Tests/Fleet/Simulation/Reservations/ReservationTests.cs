@@ -29,6 +29,7 @@ public sealed class ReservationTests : IDisposable
 
         Assert.Equal("pr", Assert.Single(_fleet.Registry.OpenDeployments).Plan.App);
         Assert.Empty(_fleet.Registry.Tickets);
+        _fleet.Type("status").Says("Earlier deployment: 2 running");
     }
 
     [Fact]
@@ -65,7 +66,7 @@ public sealed class ReservationTests : IDisposable
         var blog = _fleet.Waits(_fleet.Deploy("blog", ("web", Text("v1", "Credential=spare"))), "behind a change of the secret");
         var fourth = _fleet.Waits(Production("v4"), "deployment 2");
 
-        _fleet.Paste(third.Screen.Error, "rollback --abort");
+        _fleet.Paste(blog.Screen.Error, "rollback --abort");
 
         Assert.All([third, secret, blog, fourth], one => Assert.Equal(0, _fleet.End(one)));
         Assert.Equal("key", _fleet.Registry.Deployments[4].Plan.Secret?.To.Name);
@@ -128,6 +129,22 @@ public sealed class ReservationTests : IDisposable
         _fleet.Hold(_fleet.Deploy("a", ("web@", Text("v2", $"Instances=2\n{Route}"))));
 
         _fleet.Proceeds(line);
+    }
+
+    [Theory]
+    [InlineData("destroy --app a", "a-api.service was destroyed meanwhile")]
+    [InlineData("start a-web", "a-web.service (started meanwhile")]
+    public void A_deployment_reports_what_another_user_has_done(string line, string report)
+    {
+        _fleet.Release(("api", Text("v1")), ("web", Text("v1")));
+        _fleet.Type("unload a-web");
+        var deploy = _fleet.Begin($"{_fleet.Deploy("a", ("api", Text("v2")), ("web", Text("v2")))} --wait 1m");
+        _fleet.Pass(10);
+
+        _fleet.Proceeds(line);
+
+        _fleet.End(deploy);
+        (deploy.Screen.Output + deploy.Screen.Error).Says(report);
     }
 
     [Theory]

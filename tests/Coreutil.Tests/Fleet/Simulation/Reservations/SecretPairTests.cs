@@ -48,6 +48,19 @@ public sealed class SecretPairTests : IDisposable
         _fleet.SetSecret("s", "word", code: 1);
     }
 
+    [Theory]
+    [InlineData("bob:word", 0)]
+    [InlineData("word", 1)]
+    public void A_dry_run_judges_the_value_and_stores_nothing(string value, int code)
+    {
+        _fleet.SetSecret("s", "ann:word");
+        _fleet.Start(Text("v1", Site), "web");
+
+        _fleet.Expect(code, $"secret set --dry-run s {_fleet.Write("value", value)}");
+
+        Assert.Single(_fleet.Registry.Secrets["s"].Times);
+    }
+
     [Fact]
     public void Several_values_are_set_together_or_not_at_all()
     {
