@@ -18,17 +18,23 @@ internal sealed class DataAdvice(ClusterState state)
         return $"; {new DataAdvice(present).ForWait(notice.Keeper!)}";
     }
 
-    /// <summary>Continues the refusal of a plan, if a new <c>MachineID=</c> needs the data there first. Otherwise it is empty.</summary>
+    /// <summary>Continues the refusal of a plan, if a new <c>MachineID=</c> leads away from the data. Otherwise it is empty.</summary>
     public static string ForNewPins(Proposal proposal)
     {
+        var sticky = proposal.Changed.Where(one => one.Requirements.IsSticky);
+        if (sticky.FirstOrDefault(one => one.TargetMachine is { } home && !one.Requirements.IsMetBy(home)) is not { } job)
+        {
+            return "";
+        }
+
         var advice = new DataAdvice(ClusterState.Of(proposal.Before));
-        var moves =
-            from job in proposal.Changed
-            where job.TargetMachine is { } home && !job.Requirements.IsMetBy(home)
-            from machineId in proposal.Before.Machines.Keys.Where(job.Requirements.IsPinnedTo)
-            where advice.WhyRefused(new("", DataRunKind.Move, job.Name) { MachineId = machineId }) is null
-            select $"; first run {Hint.Of("data move", job.Name, DataTexts.ShortId(machineId))}";
-        return moves.FirstOrDefault("");
+        string? target = proposal.Before.Machines.Keys.FirstOrDefault(job.Requirements.IsPinnedTo);
+        if (target is null || advice.WhyRefused(new("", DataRunKind.Move, job.Name) { MachineId = target }) is not null)
+        {
+            return $"; MachineID={job.TargetMachine} keeps {job.Name} with its data";
+        }
+
+        return $"; first run {Hint.Of("data move", job.Name, DataTexts.ShortId(target))}";
     }
 
     public DataNotice[] ListNotices() =>

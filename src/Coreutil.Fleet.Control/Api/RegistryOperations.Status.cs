@@ -267,7 +267,8 @@ public sealed partial class RegistryOperations
         var replacing = plan.Steps.Where(step => step is { From: not null, IsCheck: false } or { Renames: not null });
         var units = replacing.SelectMany(step => step.Healthy.Add(step.Unit)).ToHashSet(StringComparer.Ordinal);
         var table = new RoutingTable(snapshot);
-        var concerned = table.Routes.Where(one => one.Units.Any(job => units.Contains(job.Name) && !job.IsStopped));
+        var tested = plan.Steps.Where(step => step.TestsService).Select(step => step.Unit).ToHashSet(StringComparer.Ordinal);
+        var concerned = table.Routes.Where(one => one.Units.Any(job => (job.IsStopped ? tested : units).Contains(job.Name)));
         string[] down = [.. concerned.Where(one => table.EndpointsOf(one.Units).Length == 0).Select(one => $"{one.Route}")];
         return down.Length == 0 ? null : down;
     }

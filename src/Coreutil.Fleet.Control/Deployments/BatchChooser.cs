@@ -134,7 +134,8 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
             var stops = effect.Stops.Where(instance => !(deployment.IsRestoring && _created.Contains(instance.Unit)))
                 .Where(instance => state.Jobs.GetValueOrDefault(instance.Unit)?.IsExtra != true).ToArray();
             string? obstacle = FindLoss(effect) ?? _rule.WhyBusy(effect.Stops) ?? WhyTimerStays(step);
-            obstacle ??= stops.Length == 0 ? null : _rule.WhyNot([.. _stops, .. stops], _pace.MaxUnavailable, deployment.IsRestoring);
+            bool goesBack = deployment.IsRestoring || deployment.Plan.Undoes is not null;
+            obstacle ??= stops.Length == 0 ? null : _rule.WhyNot([.. _stops, .. stops], _pace.MaxUnavailable, goesBack);
             if (obstacle is null)
             {
                 _stops.AddRange(stops.Where(instance => !Readiness.IsDown(state, instance)));

@@ -179,7 +179,8 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
         }
 
         var next = new BatchChooser(deployment, state).Choose(Unapplied);
-        return Begin(next, [.. Applied, .. next.Batch, .. next.Rest], _progress.Applied + next.Batch.Length);
+        var batch = next.Batch.Select(_health.WithPresentTarget);
+        return Begin(next, [.. Applied, .. batch, .. next.Rest], _progress.Applied + next.Batch.Length);
     }
 
     /// <summary>The end of a deployment can move the units that were sticky, so it needs the same permission as a batch.</summary>

@@ -31,6 +31,14 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         from id in PlacesOf(job, step.Machine)
         select _restarts.CountAllowed(job, id, IsNew(step))).Sum();
 
+    /// <summary>Returns the step as it must begin. It does not test a service that a user has stopped since the plan.</summary>
+    public DeployStep WithPresentTarget(DeployStep step) =>
+        step.TestsService && state.Jobs.TryGetValue(step.Unit, out var job) && IsEndedByUser(job)
+            ? step with { Target = job.TargetState }
+            : step;
+
+    private static bool IsEndedByUser(Job job) => job.IsStopped || job.TargetState == TargetState.Inactive;
+
     private static bool IsNew(DeployStep step) => step is { From: null, Renames: null } or { IsCheck: true };
 
     /// <summary>A version that ends is no successor for one that kept running.</summary>
@@ -47,12 +55,28 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
             return $"{step.Unit} was replaced by somebody else";
         }
 
+        if (job is not null && IsStoppedInTest(step, job))
+        {
+            return $"somebody has stopped {step.Unit} before its new file had passed";
+        }
+
         // The later steps rely on a command, so it cannot be left out.
         bool isAwaited = step is { RunsOnce: true, Target: TargetState.Launched } && deployment.Batch.Contains(step);
         bool isPending = (job is null || step.FromTarget is not null) && _changes.Changes(step);
         bool isEnded = !isPending && job?.TargetState != TargetState.Launched;
         bool hasSucceeded = job?.Unit.Hash == step.To && job.OnlyRun?.Result == RunResult.Succeeded;
         return isAwaited && isEnded && !hasSucceeded ? $"somebody has stopped or destroyed {step.Unit} before it had succeeded" : null;
+    }
+
+    /// <summary>Such a stop must not count as a pass, because a broken file would then go on to the healthy instances.</summary>
+    private bool IsStoppedInTest(DeployStep step, Job job)
+    {
+        if (!step.TestsService || !IsEndedByUser(job) || !deployment.Batch.Contains(step))
+        {
+            return false;
+        }
+
+        return !deployment.Plan.Steps.Take(deployment.Progress.Checked).Any(passed => passed.TestsService && passed.To == step.To);
     }
 
     private OperationReason? FindFailure(DeployStep step)
@@ -123,7 +147,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         if (!deployment.IsRestoring && !step.IsExcused)
         {
             // An instance for which no machine fits cannot show its health. It is excused if another instance tests the file.
-            bool isExcused = !wasHealthy && step.From is not null && HasNoPlace(job) && IsTestedByOthers(step);
+            bool isExcused = !wasHealthy && HasNoPlace(job) && (step.From is null ? ReturnsBesideOthers(job) : IsTestedByOthers(step));
             return isExcused ? null : FindTrouble(job, step.Machine);
         }
 
@@ -151,10 +175,15 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         return FirstOf(
             from name in step.Healthy
             where name != step.Unit && state.Jobs.ContainsKey(name) && !AwaitsRestore(name) && !AwaitsRemoval(name) && !IsLost(name)
+            where !KeepsCommand(name)
             let job = state.Jobs[name]
             where !Readiness.IsLeftBehind(state, Instance.Of(job, machineId)) && !(deployment.IsRestoring && HasNoPlace(job))
             select FindTrouble(job, machineId));
     }
+
+    /// <summary>True if the restore leaves a command with its new file, and so with its failure.</summary>
+    private bool KeepsCommand(string unit) => deployment.IsRestoring
+        && deployment.Plan.Steps.Any(step => step.Unit == unit && step.RunsOnce && _changes.IsKept(step));
 
     /// <summary>True if the deployment prunes the unit. It need not work with the new files, as a timer does not with a job.</summary>
     private bool AwaitsRemoval(string unit) => !deployment.IsRestoring && deployment.Plan.Removals.Any(removal => removal.Unit == unit);
@@ -170,6 +199,10 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     private bool HasNoPlace(Job job) => job.TargetMachine is null && Schedule.HasNoPlace(job, state, _board.Value);
 
     private bool IsLost(string unit) => deployment.IsRestoring && _lost.Affect(unit);
+
+    /// <summary>A rollback must not fail for lack of room for one further instance.</summary>
+    private bool ReturnsBesideOthers(Job job) =>
+        deployment.Plan.Undoes is not null && state.Jobs.Values.Any(one => one.Service == job.Service && one.TargetMachine is not null);
 
     private bool IsTestedByOthers(DeployStep step) => deployment.Plan.Steps
         .Where(other => other.To == step.To && Instance.ServiceOf(other.Unit) == Instance.ServiceOf(step.Unit))

@@ -39,7 +39,12 @@ internal static class Conflicts
         ulong place = state.Tickets.GetValueOrDefault(ticketId)?.Place ?? ulong.MaxValue;
         var earlier = others.Where(ticket => ticket.Attempt is not null || ticket.Place < place);
         var blocker = FindOperation(intent.Needs, state) ?? FindTicket(intent.Needs, earlier);
-        return blocker?.Ticket is { } queued ? blocker with { WaitsFor = FindOperation(queued.Reservation, state) } : blocker;
+        if (blocker?.Ticket is { } queued && FindOperation(queued.Reservation, state) is { } cause)
+        {
+            return blocker with { WaitsFor = $"{cause.Title}, which {cause.Abort} aborts" };
+        }
+
+        return blocker;
     }
 
     /// <summary>Returns the deployment that keeps the engine from moving these units, or null.</summary>

@@ -127,18 +127,23 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         return hasBegun ? machineId : null;
     }
 
-    /// <summary>The name of a dump must not give up the data of its database.</summary>
+    /// <summary>The name of a dump must not give up the data of its database, and neither must its name before a rename.</summary>
     private string? WhyNotOwn(string unit, DataView[] views)
     {
-        foreach (var view in views.Where(view => !IsOwner(view)))
+        foreach (var view in views.Where(view => !IsOwner(view) || HasHeir(view)))
         {
-            if (Array.Find(view.Uses, use => use is { Role: DataRole.Owner, Unit.Length: > 0 } && IsCurrent(use)) is { } owner)
+            if (FindOtherOwners(view).MaxBy(use => use.IsPlaced) is { } owner)
             {
                 return $"{view.Place} is the data of {owner.Unit}: name that unit to give it up";
             }
         }
 
         return null;
+
+        IEnumerable<DataUse> FindOtherOwners(DataView view) =>
+            view.Uses.Where(use => use is { Role: DataRole.Owner, Unit.Length: > 0 } && use.Unit != unit && IsCurrent(use));
+
+        bool HasHeir(DataView view) => !state.Jobs.ContainsKey(unit) && FindOtherOwners(view).Any(use => state.Jobs.ContainsKey(use.Unit));
 
         bool IsOwner(DataView view) => view.Uses.Any(use => use.Unit == unit && use.Role == DataRole.Owner)
             || (state.Jobs.TryGetValue(unit, out var job) && DataView.RoleOf(job, view.Place) == DataRole.Owner);

@@ -44,7 +44,12 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     public bool IsRestoring => Progress.Phase == OperationPhase.Restoring;
 
     [JsonIgnore]
-    public string Title => Plan.App is null ? $"deployment {Number}" : $"deployment {Number} of {Plan.App}";
+    public string Title => Plan switch
+    {
+        { App: { } app } => $"deployment {Number} of {app}",
+        { Secret: { } secret } => $"deployment {Number} of the secret {secret.To.Name}",
+        _ => $"deployment {Number}",
+    };
 
     /// <summary>The command that aborts this deployment. It does nothing once that has ended.</summary>
     [JsonIgnore]
@@ -179,6 +184,11 @@ public sealed record DeployStep(
     /// <summary>The step leaves a launched unit only loaded.</summary>
     [JsonIgnore]
     public bool IsDemoting => FromTarget == TargetState.Launched;
+
+    /// <summary>The step replaces the file of a launched service, which must then be healthy.</summary>
+    [JsonIgnore]
+    public bool TestsService =>
+        this is { From: not null, Target: TargetState.Launched, FromTarget: null, RunsOnce: false, IsCheck: false, IsExcused: false };
 
     /// <summary>The unit whose data this new unit takes over. It is among the removals.</summary>
     public RenamedUnit? Renames { get; init; }

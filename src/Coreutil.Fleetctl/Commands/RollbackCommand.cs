@@ -67,6 +67,11 @@ internal static class RollbackCommand
             return await AbortAsync(api, context, deployment, request.IsDryRun, cancel);
         }
 
+        if (onlyAborts && word is null)
+        {
+            await TellSharedAsync(api, context, cancel);
+        }
+
         // "deploy || rollback" must not go back by two versions.
         if (deployment.Progress.Phase == OperationPhase.Restored)
         {
@@ -76,9 +81,10 @@ internal static class RollbackCommand
 
         if (onlyAborts)
         {
+            string undo = Hint.ForApp(deployment.Plan.App, "rollback", $"{deployment.Number}");
             throw new FleetApiException($"{deployment.Title} has ended, so nothing was aborted")
             {
-                Advice = $"{Hint.ForApp(deployment.Plan.App, "rollback", $"{deployment.Number}")} undoes it.",
+                Advice = await new DeployRun(api, context).CanUndoAsync(deployment, cancel) ? $"{undo} undoes it." : null,
             };
         }
 
@@ -139,6 +145,16 @@ internal static class RollbackCommand
         }
 
         return last;
+    }
+
+    /// <summary>The change of a secret that applications share belongs to none of them, but may be what the user wants to end.</summary>
+    private static async Task TellSharedAsync(IFleetApi api, AppletContext context, CancellationToken cancel)
+    {
+        var all = await api.Operations.ListDeploymentsAsync(cancel);
+        foreach (var shared in all.Where(one => one is { Plan: { App: null, Secret: not null }, Progress.IsOver: false }))
+        {
+            await context.Error.WriteLineAsync($"Note: {shared.Title} is under way. {shared.AbortHint} aborts it.");
+        }
     }
 
     private static async Task<int> AbortAsync(

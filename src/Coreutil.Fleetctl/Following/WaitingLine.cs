@@ -53,7 +53,7 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
     private static string Describe(Blocker blocker)
     {
         string sender = blocker.By is null ? "It" : $"It comes from {blocker.By}, and";
-        string cause = blocker.WaitsFor is { } first ? $" It waits for the end of {first.Title}, which {first.Abort} aborts." : "";
+        string cause = blocker.WaitsFor is { } first ? $" It waits for the end of {first}." : "";
         return blocker.Abort is null
             ? $"Waiting behind {blocker.Title}.\n{sender} needs the {blocker.Resource} too.{cause}"
             : $"Waiting for the end of {blocker.Title}.\n{sender} has reserved the {blocker.Resource}. {blocker.Abort} aborts it.";

@@ -139,7 +139,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         await TellDataAsync(deployment, request, cancel);
         if (hasFailed)
         {
-            await TellRestoreAsync(deployment, end);
+            await TellRestoreAsync(deployment, end, cancel);
         }
 
         return hasFailed || end.Reason is null ? end.Phase : throw new FleetApiException(end.Reason.Text);
@@ -161,6 +161,21 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         // The downloads and the extra instance each have their time before a step shows as progress.
         var ofExtra = plan is { Surge: null, StandIns: null } ? TimeSpan.Zero : plan.Pace.Timeout;
         return plan.Pace.Timeout + ofExtra + plan.LongestTimeout.GetValueOrDefault() + plan.Pace.Wait + _margin;
+    }
+
+    /// <summary>Asks the planner, so that no message advises a rollback that it would refuse.</summary>
+    public async Task<bool> CanUndoAsync(Deployment deployment, CancellationToken cancel)
+    {
+        try
+        {
+            var trial = new DeployRequest(Files: [], deployment.Plan.Pace) { Undoes = deployment.Number, IsDryRun = true };
+            await api.Operations.RollBackAsync(trial with { App = deployment.Plan.App }, cancel);
+            return true;
+        }
+        catch (FleetApiException)
+        {
+            return false;
+        }
     }
 
     private async Task TellNotesAsync(Deployment deployment, DeployRequest request)
@@ -218,14 +233,15 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         }
     }
 
-    private async Task TellRestoreAsync(Deployment deployment, OperationStatus end)
+    private async Task TellRestoreAsync(Deployment deployment, OperationStatus end, CancellationToken cancel)
     {
-        string rollback = Hint.ForApp(deployment.Plan.App, "rollback");
+        bool canUndo = end.Phase == OperationPhase.Halted && await CanUndoAsync(deployment, cancel);
+        string rollback = canUndo ? $" or run {Hint.ForApp(deployment.Plan.App, "rollback")}" : "";
         string logs = end.Reason?.Code == ReasonCode.NotPrepared ? "" : " 'fleetctl logs UNIT' shows the output of the new one.";
         await context.Error.WriteLineAsync(end.Phase == OperationPhase.Restored
             ? $"The old version is restored.{logs}"
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
-                + $"The units may have different versions. Remove the cause, then deploy again or run {rollback}.");
+                + $"The units may have different versions. Remove the cause, then deploy again{rollback}.");
         await AdmissionCheck.WarnAsync(context, end.Warnings);
         foreach (string route in end.OpenRoutes ?? [])
         {

@@ -10,9 +10,13 @@ internal sealed class CommandCheck
     {
         _startedByHand.RemoveWhere(unit => step.Before.Find(unit) is not { IsLaunched: true });
         Array.ForEach(step.Parts, NoteOrder);
+
+        // With two users, an order to begin anew may also come after a run of the same step.
+        var renewals = step.Other is null ? [] : Array.FindAll(step.Parts, part => BeginsAnew(part.Order));
+        var renewed = renewals.SelectMany(part => part.Order.Units).ToHashSet();
         foreach (var start in step.Started.Where(start => !start.IsOfRun))
         {
-            if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag)))
+            if (start.Tag.Role == Role.Job && !_done.Add((start.Unit, start.Tag)) && !renewed.Remove(start.Unit))
             {
                 yield return $"twice: {start} has run before";
             }
@@ -28,6 +32,7 @@ internal sealed class CommandCheck
             }
         }
 
+        Array.ForEach(Array.FindAll(renewals, part => part.Order.Verb != "restart"), NoteOrder);
         bool mustWait = step.Parts.All(
             one => one.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set");
 
@@ -38,6 +43,8 @@ internal sealed class CommandCheck
             yield return $"cut: {job} is killed in mid-run";
         }
     }
+
+    private static bool BeginsAnew(Order order) => order.Verb is "restart" or "destroy" || order.Arguments.Has("--replace");
 
     /// <summary>Each job and each web service depends on the first database.</summary>
     private static ProgramStart? FindLateDatabase(ProgramStart start, Step step)
@@ -58,7 +65,7 @@ internal sealed class CommandCheck
     private void NoteOrder(Step step)
     {
         var order = step.Order;
-        if (order.Verb is "restart" or "destroy" || order.Arguments.Has("--replace"))
+        if (BeginsAnew(order))
         {
             _done.RemoveWhere(run => order.Units.Contains(run.Unit));
         }

@@ -69,10 +69,10 @@ internal sealed class DataCheck
         return services.Length > 0 && services.All(use => use.Machine != start.Machine);
     }
 
-    /// <summary>A choice that has waited for the other user's operation follows the starts of that operation.</summary>
-    private static bool IsBeforeChoice(ProgramStart start, Step step) =>
-        step.Parts.Any(part => part.Order.Verb.Has("data ") && part.Order.Units.Contains(start.Unit) && WaitCheck.HasWaited(part.Output))
-        && step.Started.Any(later => later.Data == start.Data && later.Machine != start.Machine && later.Serial > start.Serial);
+    /// <summary>The other user's operation may start the unit on its present data before a choice or a restore takes effect.</summary>
+    private bool IsBeforeChoice(ProgramStart start, Step step) =>
+        step.Other is not null && step.Parts.Any(part => part.Order.Verb.Has("data ") && part.Order.App == start.Tag.App)
+        && _newest.GetValueOrDefault(start.Data)?.Serial == start.Found && _chosen.GetValueOrDefault(start.Data) != start.Machine;
 
     private string? FindSecondWriter(ProgramStart start, Sight sight)
     {

@@ -21,7 +21,7 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
         }
     }
 
-    [GeneratedRegex(@"waits for its data \S+ on (?<machine>\w+).* data use (?<unit>\S+) MACHINE")]
+    [GeneratedRegex(@"waits for its data .*? data use (?<unit>[^-]\S+) (?<machine>\w+)'")]
     private static partial Regex OpenChoice();
 
     /// <summary>No deployment removes a sticky unit, except in a rename. So the user must destroy one that it no longer wants.</summary>

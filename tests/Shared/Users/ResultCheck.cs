@@ -15,10 +15,12 @@ internal sealed class ResultCheck
         // Only a deployment gives a service another state when its trigger goes.
         var destroyed = step.Order.Units.Where(name => step.After.Find(name) is null).Select(step.Before.Find).OfType<ListedUnit>();
         _setByHand.UnionWith(step.After.Units.Where(unit => destroyed.Any(one => Triggers(one, unit))).Select(StateOf));
-        _setByHand.IntersectWith(step.After.Units.Where(unit => !unit.IsTemplate).Select(StateOf));
         var faults = step.Exit == 0 ? JudgeSuccess(step.Order, step.After, step.Output) : JudgeFailure(step);
         return faults.Select(fault => $"result: {fault}");
     }
+
+    /// <summary>Call it when no command runs, because a rename passes through other states.</summary>
+    public void ForgetEndedStates(Sight sight) => _setByHand.IntersectWith(sight.Units.Where(unit => !unit.IsTemplate).Select(StateOf));
 
     public static IEnumerable<string> JudgeRollback(Step release, Step rollback) =>
         from old in release.Before.Units

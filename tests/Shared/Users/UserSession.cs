@@ -173,6 +173,7 @@ internal sealed class UserSession(IUserCluster cluster)
     {
         faults.AddRange(await SettleAsync());
         step = step with { After = Sight };
+        _results.ForgetEndedStates(Sight);
         Array.ForEach(step.Started, start => Note($"  > {start}"));
 
         // No command can warn of a start that it has not caused, so the user then looks at the overview.

@@ -19,6 +19,12 @@ internal static partial class WaitCheck
             return $"wait: '{order}' must never wait";
         }
 
+        // The blocker may also be a third thing: a scheduled backup, or the application's own deployment after Ctrl-C.
+        if (output.Has("end of 'fleetctl data backup ") || output.Has($" of {AppOf(order)}.\n"))
+        {
+            return null;
+        }
+
         bool areApart = AppOf(order) is { } own && AppOf(other) is { } others && own != others;
 
         // The applications meet only by a forgotten --app, by the shop's mistake of taking the blog's route, and in their memory.

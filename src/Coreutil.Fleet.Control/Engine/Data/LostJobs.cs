@@ -17,7 +17,7 @@ internal static class LostJobs
         DataUse[] uses = [.. views.SelectMany(view => view.Uses)];
         var keeper = uses.Where(use => use.Machine == machineId).MaxBy(use => use.Role);
         bool isCopiedByHand = machineId is not null && keeper is null;
-        return isCopiedByHand || uses.All(use => use.Machine == machineId) ? [] : Find(state, IsLost);
+        return isCopiedByHand || uses.All(use => use.Machine == machineId) ? [] : Find(unit, state, IsLost);
 
         bool IsLost(Job job, UnitRun run)
         {
@@ -31,7 +31,7 @@ internal static class LostJobs
     {
         var download = Array.Find(restore.Steps, step => step.Unit == unit && step.Action == DataAction.Download);
         bool isOfOtherUnit = restore.Request.Unit == unit && restore.Request.Source is not null;
-        return Find(state, IsLost);
+        return Find(unit, state, IsLost);
 
         bool IsLost(Job job, UnitRun run)
         {
@@ -40,11 +40,14 @@ internal static class LostJobs
         }
     }
 
-    private static string[] Find(ClusterState state, Func<Job, UnitRun, bool> isLost) =>
+    private static string[] Find(string unit, ClusterState state, Func<Job, UnitRun, bool> isLost) =>
     [
         .. from job in state.Jobs.Values
            where job.OnlyRun is { Result: RunResult.Succeeded, IsSkipped: false } run && isLost(job, run)
-           select $"{job.Name} counts as done, but this copy may lack its work: {Hint.Of("restart", job.Name)} repeats it",
+           let restart = Hint.Of("restart", job.Name)
+           let canRun = job.Requirements.Peers.Add(unit).All(name => state.Jobs.GetValueOrDefault(name)?.TargetState > TargetState.Inactive)
+           let advice = canRun ? $"{restart} repeats it" : $"once the units that it needs are started, run {restart}"
+           select $"{job.Name} counts as done, but this copy may lack its work: {advice}",
     ];
 
     private static bool Needs(Job job, string unit) =>

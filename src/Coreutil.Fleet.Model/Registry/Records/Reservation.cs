@@ -60,8 +60,8 @@ public sealed record Blocker(string Title, string Resource)
     /// <summary>The command that aborts it, in quotes. Null if it has not begun.</summary>
     public string? Abort { get; init; }
 
-    /// <summary>For a command in the queue: the operation under way for which that one waits, or null.</summary>
-    public Blocker? WaitsFor { get; init; }
+    /// <summary>For a command in the queue: the operation for which that one waits, with the way to abort it. Or null.</summary>
+    public string? WaitsFor { get; init; }
 
     /// <summary>Its ticket, if it has not begun.</summary>
     [JsonIgnore]

@@ -174,7 +174,7 @@ public sealed class StandInTests : IDisposable
         _fleet.Type("stop web");
         _fleet.Pass(20);
 
-        Assert.Equal(("", false), (_fleet.Running, _fleet.Progress.IsOver));
+        Assert.Equal(("", OperationPhase.Restored), (_fleet.Running, _fleet.Progress.Phase));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
@@ -134,17 +135,80 @@ public sealed class ReservationTests : IDisposable
     [Theory]
     [InlineData("destroy --app a", "a-api.service was destroyed meanwhile")]
     [InlineData("start a-web", "a-web.service (started meanwhile")]
+    [InlineData("stop a-worker", "a-worker.service (only loaded, so not tested")]
     public void A_deployment_reports_what_another_user_has_done(string line, string report)
     {
-        _fleet.Release(("api", Text("v1")), ("web", Text("v1")));
+        _fleet.Release(("api", Text("v1")), ("web", Text("v1")), ("worker", Text("w1")));
         _fleet.Type("unload a-web");
-        var deploy = _fleet.Begin($"{_fleet.Deploy("a", ("api", Text("v2")), ("web", Text("v2")))} --wait 1m");
+        var deploy = _fleet.Begin($"{_fleet.Deploy("a", ("api", Text("v2")), ("web", Text("v2")), ("worker", Text("w2")))} --wait 1m");
         _fleet.Pass(10);
 
         _fleet.Proceeds(line);
 
         _fleet.End(deploy);
         (deploy.Screen.Output + deploy.Screen.Error).Says(report);
+    }
+
+    [Theory]
+    [InlineData("stop a-web@1", 1, "a-web@2=v1 a-web@3=v1")]
+    [InlineData("unload a-web@1", 1, "a-web@2=v1 a-web@3=v1")]
+    [InlineData("stop a-web@2", 0, "a-web@1=v2 a-web@3=v2")]
+    public void The_stop_of_the_only_instance_that_tests_a_file_is_no_pass(string line, int code, string programs)
+    {
+        _fleet.Release(("web@", Text("v1", "Instances=3")));
+        var deploy = _fleet.Begin($"{_fleet.Deploy("a", ("web@", Text("v2", "Instances=3")))} --wait 30s");
+        _fleet.Pass(10);
+
+        _fleet.Proceeds(line);
+
+        Assert.Equal((code, programs), (_fleet.End(deploy), _fleet.Programs()));
+    }
+
+    [Fact]
+    public void A_choice_that_has_waited_for_a_rename_does_not_empty_the_heir()
+    {
+        string database = Text("db", "Sticky=true", "StateDirectory=db\n");
+        _fleet.Release(("db", database));
+        _fleet.Release(("pg", database));
+        _fleet.Begin("rollback --app a --wait 1m");
+        _fleet.Pass(10);
+
+        _fleet.Expect(1, "data use --empty a-pg.service").Says("is the data of a-db.service");
+    }
+
+    [Fact]
+    public void An_abort_names_the_change_of_a_shared_secret()
+    {
+        StartProduction();
+        _fleet.Release(("web", Text("v1", "Credential=key")));
+        _fleet.Hold($"secret set key {_fleet.Write("value", "two")}");
+
+        string refusal = _fleet.Expect(1, "rollback --abort --app a");
+
+        _fleet.Paste(refusal, "rollback").Says("The old version is restored");
+    }
+
+    [Fact]
+    public void A_rollback_succeeds_although_a_returning_instance_has_no_room()
+    {
+        _fleet.Release(("web@", Text("v1", "Instances=3\nConflicts=web@*")));
+        _fleet.Release(("web@", Text("v2", "Instances=2\nConflicts=web@*")));
+        _fleet.Type("drain m3");
+
+        _fleet.Type("rollback --app a");
+
+        Assert.Equal("a-web@1=v1 a-web@2=v1", _fleet.Programs());
+    }
+
+    [Fact]
+    public void A_restore_does_not_wait_for_the_failed_job_beside_a_database()
+    {
+        const string Job = "Once=true\nMachineOf=db.service";
+        _fleet.Release(("db", Text("v1")), ("job", Text("v1", Job, "Type=oneshot\n")));
+
+        string next = _fleet.Deploy("a", ("db", Text("v2")), ("job", Text("false", Job, "Type=oneshot\n")));
+
+        _fleet.Expect(1, next).Says("The old version is restored");
     }
 
     [Theory]
