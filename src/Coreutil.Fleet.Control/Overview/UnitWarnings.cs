@@ -66,6 +66,6 @@ internal static class UnitWarnings
             Hosts = snapshot.Hosts,
             Drains = snapshot.Drains,
         };
-        return DataTexts.FindWarning(job, machineId, state, "started")?.ToString();
+        return DataTexts.FindWarning(job, machineId, state, "started") is { } warning ? CopyAdvice.Describe(warning, state) : null;
     }
 }

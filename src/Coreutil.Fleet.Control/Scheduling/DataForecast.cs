@@ -56,15 +56,17 @@ internal static class DataForecast
             return new(job.Name, wait.Cause, IsWaiting: true) { Keeper = wait.Keeper };
         }
 
-        var warning = machineId is null ? null : DataTexts.FindWarning(job, machineId, state, "starts");
-        string? text = machineId is null ? DataTexts.FindRisk(job, state) : warning?.ToString();
-        if (text is null)
-        {
-            return null;
-        }
-
-        return new(job.Name, text, IsWaiting: false) { Owner = FindDistantOwner(job, machineId, state), Cause = warning?.Cause ?? text };
+        var notice = machineId is null ? FindRisk(job, state) : FindWarning(job, machineId, state);
+        return notice is null ? null : notice with { Owner = FindDistantOwner(job, machineId, state) };
     }
+
+    private static DataNotice? FindRisk(Job job, ClusterState state) =>
+        DataTexts.FindRisk(job, state) is { } risk ? new(job.Name, risk, IsWaiting: false) : null;
+
+    private static DataNotice? FindWarning(Job job, string machineId, ClusterState state) =>
+        DataTexts.FindWarning(job, machineId, state, "starts") is { } warning
+            ? new(job.Name, CopyAdvice.Describe(warning, state), IsWaiting: false) { Cause = warning.Cause }
+            : null;
 
     private static string? FindDistantOwner(Job job, string? machineId, ClusterState state) => DataView.Of(job, state)
         .SelectMany(view => view.Uses)

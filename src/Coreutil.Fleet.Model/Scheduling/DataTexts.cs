@@ -14,11 +14,10 @@ public sealed record DataWait(string Cause, string Keeper)
 
 /// <summary>A unit runs without a part of its data.</summary>
 /// <param name="Cause">Continues a sentence that begins with the unit's name.</param>
-/// <param name="Advice">Holds once the unit is on that machine.</param>
-public sealed record DataWarning(string Cause, string Advice)
-{
-    public override string ToString() => $"{Cause}: {Advice}";
-}
+/// <param name="Keeper">The unit for which a user can choose a copy. Null for a job that only has to run again.</param>
+/// <param name="Here">The unit's machine, if its copy is worth keeping.</param>
+/// <param name="Other">The machine of the other copy.</param>
+public sealed record DataWarning(string Cause, string? Keeper, string? Here, string Other);
 
 /// <summary>What commands, <c>why</c> and <c>status</c> say about data. A warning or a wait continues the name of its unit.</summary>
 public static class DataTexts
@@ -95,7 +94,7 @@ public static class DataTexts
             string places = string.Join(", and ", missed.Select(view => Where(view, state)));
             bool hasReturned = away.Uses.Any(use => use.Unit == job.Name && use.Machine == machineId && use.HasReturned);
             string what = hasReturned ? $"has two copies: it continues with what it began {how}" : $"{verb} {how}";
-            return new($"{what} on {here}, and {places}", AdviseAway(job, away, machineId, state));
+            return WarnAway($"{what} on {here}, and {places}", job, away, machineId);
         }
 
         if (Array.Find(views, view => view.Unchosen.Length > 0) is not { Unchosen: [var second, ..] } split)
@@ -105,38 +104,25 @@ public static class DataTexts
 
         return new(
             $"has two copies of {split.Place}: it uses the one on {here}, which lacks what was written on {Label(second.Machine, state)}",
-            Choice(NameToType(job, split), machineId, second.Machine, state));
+            NameToType(job, split),
+            machineId,
+            second.Machine);
     }
 
-    private static string AdviseAway(Job job, DataView view, string machineId, ClusterState state)
+    private static DataWarning WarnAway(string cause, Job job, DataView view, string machineId)
     {
         if (view.HasCopyOn(machineId) || DataView.RoleOf(job, view.Place) == DataRole.Owner)
         {
-            return Choice(NameToType(job, view), machineId, view.Homes[0], state);
+            return new(cause, NameToType(job, view), machineId, view.Homes[0]);
         }
 
-        if (job.Application.IsJob || !state.TakesUnits(view.Homes[0]))
-        {
-            return $"{(job.Application.IsJob ? "repeat it" : "choose that copy")} when that machine can take it";
-        }
-
-        return $"move it there with {Use(job.Name, view.Homes[0])}";
+        return new(cause, job.Application.IsJob ? null : job.Name, Here: null, view.Homes[0]);
     }
 
     private static string NameToType(Job job, DataView view) => job.Application.IsJob ? KeeperOf(view, job) : job.Name;
 
     /// <summary>The name of a run, or one that a refused deployment has not created, would lead to no record.</summary>
     private static string KeeperOf(DataView view, Job job) =>
-        view.Uses.Where(use => use.Unit.Length > 0).MaxBy(use => (use.Role, use.Unit == job.Name))?.Unit ?? job.Name;
-
-    private static string Choice(string unit, string here, string other, ClusterState state)
-    {
-        if (FormerDisk.Is(other))
-        {
-            return $"restore the files if they are missing, and keep this copy with {Use(unit, here)}";
-        }
-
-        string take = state.TakesUnits(other) ? $"with {Use(unit, other)}" : "when its machine takes units again";
-        return $"keep this copy with {Use(unit, here)}, or take the other {take}";
-    }
+        view.Uses.Where(use => use.Unit.Length > 0)
+            .MaxBy(use => (use.Role, use.Unit == job.Name, use.Machine == view.Homes.FirstOrDefault(), use.IsPlaced))?.Unit ?? job.Name;
 }

@@ -19,7 +19,7 @@ internal sealed partial class LiveDataRule : IAdmissionRule
             foreach (var claim in DataClaim.Of(run).Where(claim => claim.Data is { IsLasting: true }))
             {
                 var users = outcome.FindSharing(run, claim).Select(use => use.Job).Where(job => claim.IsData || job.Requirements.IsSticky);
-                foreach (var service in users.Where(job => IsLive(job) && IsCopy(run, job)))
+                foreach (var service in users.Where(job => IsLive(job) && IsCopy(run, job, outcome.Proposal.Before)))
                 {
                     yield return Describe(run, service, claim, outcome.Proposal.Before);
                 }
@@ -49,10 +49,12 @@ internal sealed partial class LiveDataRule : IAdmissionRule
     private static bool IsLive(Job job) =>
         job is { TargetState: not TargetState.Inactive, IsStopped: false, Requirements: { IsOneTime: false, IsOneshot: false } };
 
-    private static bool IsCopy(Job run, Job service)
+    private static bool IsCopy(Job run, Job service, RegistrySnapshot snapshot)
     {
         string origin = MarkOfRun().Replace(run.Name, "");
-        return origin == service.Name || TwinRule.IsTwin(origin, service) || CommandOf(run).SequenceEqual(CommandOf(service));
+        var steps = snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.Steps);
+        bool isHeir = steps.Any(step => step.Unit == service.Name && step.Renames?.Unit == origin);
+        return origin == service.Name || isHeir || TwinRule.IsTwin(origin, service) || CommandOf(run).SequenceEqual(CommandOf(service));
     }
 
     private static IEnumerable<string> CommandOf(Job job) =>

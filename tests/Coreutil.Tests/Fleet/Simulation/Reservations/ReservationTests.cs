@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
@@ -174,6 +173,27 @@ public sealed class ReservationTests : IDisposable
         _fleet.Pass(10);
 
         _fleet.Expect(1, "data use --empty a-pg.service").Says("is the data of a-db.service");
+    }
+
+    [Fact]
+    public void A_run_of_a_renamed_service_is_no_second_writer()
+    {
+        _fleet.Release(("db", Text("v1", "Sticky=true", "StateDirectory=db\n")));
+        _fleet.Hold(_fleet.Deploy("a", ("pg", Text("v2", "Sticky=true", "StateDirectory=db\n"))));
+
+        _fleet.Expect(1, "run a-db").Says("a second copy on the same data");
+    }
+
+    [Fact]
+    public void No_warning_advises_a_copy_on_a_drained_machine()
+    {
+        const string Directory = "StateDirectory=db\n";
+        _fleet.Release(("db", Text("db", "Sticky=true", Directory)), ("tail", Text("tail", "", Directory)));
+
+        string text = Data.DataFleet.Type(_fleet, "drain m1", "unload a-db", "start a-db", "status");
+
+        text.Says("service m2'");
+        Assert.DoesNotContain("service m1'", text, StringComparison.Ordinal);
     }
 
     [Fact]
