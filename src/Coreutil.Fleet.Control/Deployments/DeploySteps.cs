@@ -59,7 +59,7 @@ public static class DeploySteps
             {
                 steps.AddRange([.. OnMachines(old, changed, board), Replacing(old, changed)]);
             }
-            else if (!isRollback && Leftovers.NeedsCheck(old, state, unproven.Contains(name)))
+            else if (!isRollback && !overrides.Removed.Contains(name) && Leftovers.NeedsCheck(old, state, unproven.Contains(name)))
             {
                 steps.Add(DeployStep.Replacing(old, file.Hash) with { IsCheck = true });
             }

@@ -15,7 +15,8 @@ internal static class CopyAdvice
             return "repeat it when that machine can take it";
         }
 
-        string? take = state.TakesUnits(warning.Other) ? FindCommand(unit, warning.Other, state) : null;
+        bool isFree = state.TakesUnits(warning.Other) && !MayGoToSibling(unit, warning.Other, state);
+        string? take = isFree ? FindCommand(unit, warning.Other, state) : null;
         if (warning.Here is null)
         {
             return take is null ? "choose that copy when that machine can take it" : $"move it there with {take}";
@@ -28,6 +29,14 @@ internal static class CopyAdvice
         }
 
         return $"{keep}, or take the other {Offer(take)}";
+    }
+
+    /// <summary>A copy that the instance has never had becomes that of another one as soon as the engine places it there.</summary>
+    private static bool MayGoToSibling(string unit, string machineId, ClusterState state)
+    {
+        var records = state.Data.UsedBy(unit).Where(record => !record.Uses.Any(use => (use.Unit, use.Machine) == (unit, machineId)));
+        var siblings = state.Jobs.Values.Where(job => job.Name != job.Service && DataView.AreSiblings(job.Name, unit));
+        return records.Any(record => siblings.SelectMany(DataView.PlacesOf).Contains(record.Place));
     }
 
     private static string Offer(string? command) => command is null ? "once its machine can take the units" : $"with {command}";

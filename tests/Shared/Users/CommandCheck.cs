@@ -51,7 +51,8 @@ internal sealed class CommandCheck
     {
         bool IsNew(ProgramStart one) => step.Order.Files.Any(file => file.Tag == one.Tag) && step.Before.Find(one.Unit)?.Tag != one.Tag;
 
-        bool isRelease = step is { Order.Verb: "deploy", Exit: 0, After.Off: null } && step.Other?.Order.App != step.Order.App;
+        bool isAlone = step.Other is null || (step.Other.Order.App ?? step.Order.App) != step.Order.App;
+        bool isRelease = step is { Order.Verb: "deploy", Exit: 0, After.Off: null } && isAlone;
         if (!isRelease || start.Tag.Role is not (Role.Job or Role.Web) || !IsNew(start))
         {
             return null;

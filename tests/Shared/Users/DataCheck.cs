@@ -22,6 +22,9 @@ internal sealed class DataCheck
     // The data of which the user has started a second instance, and has been told that each has its own copy.
     private readonly HashSet<string> _split = [];
 
+    // docs/reference/data.md: a copy is on record once its unit has the machine, also if the unit is only loaded.
+    private readonly HashSet<(string Unit, string? Machine)> _loaded = [];
+
     /// <summary>Takes note of what the user has read.</summary>
     public void Read(string output, Sight sight)
     {
@@ -43,6 +46,7 @@ internal sealed class DataCheck
             NoteOrder(part);
         }
 
+        _loaded.UnionWith(step.Before.Units.Where(unit => !unit.IsLaunched).Select(unit => (unit.Name, unit.Machine)));
         _owned.UnionWith(step.After.Units.Where(unit => unit.Owner is not null).Select(unit => unit.Name));
         foreach (var start in step.Started.Where(start => start.Data.Length > 0 && !_split.Contains(start.Data)))
         {
@@ -168,6 +172,7 @@ internal sealed class DataCheck
 
         bool couldReturn = hasOneCopy && step.Before.TakesUnits(newest.Machine) && step.After.TakesUnits(newest.Machine);
         bool wasPlaced = step.Before.Units.Any(other => other.Tag.Data == start.Tag.Data && other.Machine == start.Machine);
+        wasPlaced |= _loaded.Contains((start.Unit, start.Machine));
         return couldReturn && !wasPlaced ? $"away: {start} could have gone to the data of {newest}" : null;
     }
 }

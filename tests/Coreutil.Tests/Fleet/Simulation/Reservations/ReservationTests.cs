@@ -231,6 +231,17 @@ public sealed class ReservationTests : IDisposable
         _fleet.Expect(1, next).Says("The old version is restored");
     }
 
+    [Fact]
+    public void A_surplus_job_without_a_machine_does_not_fail_the_deployment_that_removes_it()
+    {
+        _fleet.Release(("db", Text("db")), ("job@", Text("v1", "Once=true\nInstances=1\nMachineOf=db.service", "Type=oneshot\n")));
+        Data.DataFleet.Type(_fleet, "destroy a-db", "start --no-block a-job@2");
+
+        _fleet.Release(("job@", Text("v2", "Once=true\nInstances=1", "Type=oneshot\n")));
+
+        Assert.DoesNotContain("a-job@2.service", _fleet.Registry.Jobs.Keys);
+    }
+
     [Theory]
     [InlineData("deploy --app a", "deploy --app b")]
     [InlineData("deploy --app a", "start")]
