@@ -12,7 +12,8 @@ memory-cgroup  soak --target memory --limit cgroup
 memory-machine soak --target memory --limit machine
 seeds-etcd     simulate; fuzz; faults --seed SEED
 seeds-fleet    simulate --target fleet --seeds 100
-seeds-user     simulate --target user --seeds 200; simulate --target user-nodes --seeds 4; simulate --target replay --seeds 4
+seeds-user     simulate --target user --seeds 200; simulate --target user-nodes --seeds 4
+replay         simulate --target replay
 seeds-input    fuzz --target template; fuzz --target unitd; fuzz --target scenarios; fuzz --target ingress
 mistakes       simulate --target mistakes
 repetitions    soak --target repetitions

@@ -226,6 +226,8 @@ internal static class FleetTour
             return;
         }
 
+        await tour.UntilAsync("{fleet}/fleet/v1/x-deployments/1", "Restored");
+
         // A plan has the names of units as keys. The list of declarations has its fields.
         tour.MaxDepth = 0;
         const string pace = """{"batch":1,"maxUnavailable":1,"wait":"00:00:00","timeout":"00:01:00"}""";
