@@ -23,7 +23,7 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
         {
             if (await OpenAsync(proposal.Before.CurrentSecret(uses.Key), cancel) is { } value)
             {
-                verdict = verdict.And(Judge(uses, value, IsPresent));
+                verdict = verdict.And(Judge(uses, value, use => IsPresent(use) || ServesOtherHost(use, uses, value)));
             }
         }
 
@@ -79,13 +79,17 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
         return await RegistryCall.RunAsync(key.OpenAsync(version, stored, cancel));
     }
 
-    private static Verdict Judge(IEnumerable<SecretUse> uses, byte[] value, Func<SecretUse, bool> wasInvalid)
+    /// <summary>A unit whose certificate lacks one of its hosts still works on the others.</summary>
+    private static bool ServesOtherHost(SecretUse use, IEnumerable<SecretUse> uses, byte[] value) =>
+        use.Site is not null && uses.Any(other => other.Site == use.Site && Test(other, value).Refusal is null);
+
+    private static Verdict Judge(IEnumerable<SecretUse> uses, byte[] value, Func<SecretUse, bool> isTolerated)
     {
         var verdict = new Verdict();
         foreach (var use in uses)
         {
             var own = Test(use, value);
-            verdict = verdict.And(own.Refusal is { } fault && wasInvalid(use) ? new() { Warnings = [fault] } : own);
+            verdict = verdict.And(own.Refusal is { } fault && isTolerated(use) ? new() { Warnings = [fault] } : own);
         }
 
         return verdict;

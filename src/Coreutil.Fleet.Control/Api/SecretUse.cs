@@ -14,6 +14,9 @@ namespace Coreutil.Fleet.Api;
 /// <param name="Check">Throws <see cref="InvalidDataException"/> for a value that cannot work. Returns a warning, or null.</param>
 internal sealed record SecretUse(string Secret, string Reader, Func<byte[], string?> Check)
 {
+    /// <summary>For one host of a certificate: its service. Otherwise null.</summary>
+    public string? Site { get; init; }
+
     /// <summary>Returns the uses by the cluster itself, and by all its units.</summary>
     public static IEnumerable<SecretUse> Of(RegistrySnapshot snapshot, DateTimeOffset now)
     {
@@ -48,7 +51,8 @@ internal sealed record SecretUse(string Secret, string Reader, Func<byte[], stri
             foreach (string host in settings.Routes.Concat(settings.Site.Redirects).Where(one => one.IsSecure).Select(one => one.Host))
             {
                 string reader = $"RouteCertificate= for {host}";
-                yield return Parsing(pem, reader, value => CertificateRules.Judge(TextFile.Decode(value, pem).Text, host, "it", now));
+                var use = Parsing(pem, reader, value => CertificateRules.Judge(TextFile.Decode(value, pem).Text, host, "it", now));
+                yield return use with { Site = job.Service };
             }
         }
 

@@ -204,7 +204,9 @@ public abstract class FleetFeatureTests(StoreKind store) : IDisposable
         Assert.True(await Daemon.SucceedsAsync($"{api}/fleet/v1/machines"));
         using var refused = await Daemon.Http.DeleteAsync(new Uri($"{api}/fleet/v1/units/a.service"));
         Assert.Equal(HttpStatusCode.Forbidden, refused.StatusCode);
-        Assert.Equal("""{"error":{"code":403,"message":"this listener is read-only"}}""", await refused.Content.ReadAsStringAsync());
+        Assert.Equal(
+            """{"error":{"code":403,"message":"this listener is read-only","x-code":"forbidden"}}""",
+            await refused.Content.ReadAsStringAsync());
         Assert.Contains("fleet_machines 1\n", await Daemon.Http.GetStringAsync(new Uri($"{api}/metrics")), StringComparison.Ordinal);
         Assert.Contains("\"UnitStatePage\"", await Daemon.Http.GetStringAsync(new Uri($"{api}/fleet/v1/discovery")), StringComparison.Ordinal);
     }

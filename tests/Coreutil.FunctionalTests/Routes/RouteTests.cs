@@ -100,7 +100,7 @@ public sealed class RouteTests : IAsyncDisposable
 
         string refusal = await _site.RunAsync("! cat server.pem server.key | fleetctl secret set own 2>&1");
 
-        Assert.Contains("RouteCertificate=own is not for ", refusal, StringComparison.Ordinal);
+        Assert.Contains("could not use this value of own: it is not for www.own.test", refusal, StringComparison.Ordinal);
         await _site.UntilAsync("fleetctl status | grep 'the secret own is not for other.test'");
         await UntilAllServeAsync("www.own.test");
     }

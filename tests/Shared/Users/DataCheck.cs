@@ -74,9 +74,17 @@ internal sealed class DataCheck
     }
 
     /// <summary>The other user's operation may start the unit on its present data before a choice or a restore takes effect.</summary>
-    private bool IsBeforeChoice(ProgramStart start, Step step) =>
-        step.Other is not null && step.Parts.Any(part => part.Order.Verb.Has("data ") && part.Order.App == start.Tag.App)
-        && _newest.GetValueOrDefault(start.Data)?.Serial == start.Found && _chosen.GetValueOrDefault(start.Data) != start.Machine;
+    private bool IsBeforeChoice(ProgramStart start, Step step)
+    {
+        bool isRace = step.Other is not null && step.Parts.Any(part => part.Order.Verb.Has("data ") && part.Order.App == start.Tag.App);
+        if (!isRace || _newest.GetValueOrDefault(start.Data)?.Serial != start.Found)
+        {
+            return false;
+        }
+
+        bool startsAgain = step.Started.Any(later => later.Data == start.Data && later.Serial > start.Serial);
+        return startsAgain || _chosen.GetValueOrDefault(start.Data) != start.Machine;
+    }
 
     private string? FindSecondWriter(ProgramStart start, Sight sight)
     {

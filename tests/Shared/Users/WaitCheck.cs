@@ -29,7 +29,7 @@ internal static partial class WaitCheck
 
         // The applications meet only by a forgotten --app, by the shop's mistake of taking the blog's route, and in their memory.
         bool isCommon = resource.Has("without --app") || resource.Has("blog.test") || resource.Has("memory");
-        
+
         // The last deployment of an application may be the change of a secret that both use.
         isCommon |= (order.Verb == "rollback" || other.Verb == "rollback") && resource.Has($"secret {AppDesign.SharedSecret}");
         return areApart && !isCommon ? $"wait: '{order}' waits for the {resource} of '{other}'" : null;

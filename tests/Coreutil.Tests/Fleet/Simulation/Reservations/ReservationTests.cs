@@ -185,15 +185,17 @@ public sealed class ReservationTests : IDisposable
     }
 
     [Fact]
-    public void No_warning_advises_a_copy_on_a_drained_machine()
+    public void No_warning_advises_a_copy_that_one_of_its_units_cannot_reach()
     {
         const string Directory = "StateDirectory=db\n";
-        _fleet.Release(("db", Text("db", "Sticky=true", Directory)), ("tail", Text("tail", "", Directory)));
+        var database = ("db", Text("db", "Sticky=true", Directory));
+        _fleet.Release(database);
+        _fleet.Release(database, ("dump", Text("dump", "Once=true\nMachineID=m1", $"Type=oneshot\n{Directory}")));
 
         string text = Data.DataFleet.Type(_fleet, "drain m1", "unload a-db", "start a-db", "status");
 
-        text.Says("service m2'");
-        Assert.DoesNotContain("service m1'", text, StringComparison.Ordinal);
+        text.Says("a-db.service started empty on m2");
+        Assert.DoesNotContain("fleetctl data use", text, StringComparison.Ordinal);
     }
 
     [Fact]
