@@ -41,7 +41,7 @@ internal static class Conflicts
         var blocker = FindOperation(intent.Needs, state) ?? FindTicket(intent.Needs, earlier);
         if (blocker?.Ticket is { } queued && FindOperation(queued.Reservation, state) is { } cause)
         {
-            return blocker with { WaitsFor = $"{cause.Title}, which {cause.Abort} aborts" };
+            return blocker with { WaitsFor = cause.Abort is null ? cause.Title : $"{cause.Title}, which {cause.Abort} aborts" };
         }
 
         return blocker;
@@ -58,7 +58,8 @@ internal static class Conflicts
         from one in deployments
         let resource = needs.FindConflict(one.Plan.Reservation)
         where resource is not null
-        select new Blocker(one.Title, resource) { Deployment = one.Number, By = one.Plan.By, Abort = one.AbortHint }).FirstOrDefault();
+        let abort = one.Progress.IsCommitted ? null : one.AbortHint
+        select new Blocker(one.Title, resource) { Deployment = one.Number, By = one.Plan.By, Abort = abort }).FirstOrDefault();
 
     public static Blocker? FindRun(Reservation needs, IEnumerable<DataRun> runs, ClusterState state) => (
         from run in runs

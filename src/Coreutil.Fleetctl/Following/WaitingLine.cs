@@ -54,9 +54,10 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
     {
         string sender = blocker.By is null ? "It" : $"It comes from {blocker.By}, and";
         string cause = blocker.WaitsFor is { } first ? $" It waits for the end of {first}." : "";
-        return blocker.Abort is null
-            ? $"Waiting behind {blocker.Title}.\n{sender} needs the {blocker.Resource} too.{cause}"
-            : $"Waiting for the end of {blocker.Title}.\n{sender} has reserved the {blocker.Resource}. {blocker.Abort} aborts it.";
+        string abort = blocker.Abort is null ? "" : $" {blocker.Abort} aborts it.";
+        return blocker.HasBegun
+            ? $"Waiting for the end of {blocker.Title}.\n{sender} has reserved the {blocker.Resource}.{abort}"
+            : $"Waiting behind {blocker.Title}.\n{sender} needs the {blocker.Resource} too.{cause}";
     }
 
     private async Task WaitAsync(Blocker? blocker, string? reason, CancellationToken cancel)

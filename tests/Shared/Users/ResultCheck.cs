@@ -97,6 +97,9 @@ internal sealed class ResultCheck
     private IEnumerable<string> JudgeFile(UserFile file, Order order, Sight sight)
     {
         var units = sight.Units.Where(unit => unit.Tag == file.Tag && !unit.Name.Has("-run-") && IsDeployed(unit, order)).ToList();
+
+        // The extra instance of a drain is not the deployment's.
+        units.RemoveAll(unit => unit.Text.Has("\nDeployment=0\n"));
         int count = units.Count(unit => !unit.IsTemplate);
         int wanted = Math.Max(1, file.Instances);
         if (count < wanted || (count > wanted && file.Tag.Data.Length == 0))
@@ -115,6 +118,10 @@ internal sealed class ResultCheck
 
             // docs/reference/operations.md: an instance for which no machine fits passes if another one tests its file.
             bool isExcused = unit.Machine is null && !sight.HasAllMachines && units.Exists(sight.Runs);
+
+            // A machine can also fail after the last test, while the deployment only removes units.
+            var last = sight.Starts.LastOrDefault(start => start.Unit == unit.Name);
+            isExcused |= last?.Tag == unit.Tag && last.Machine == sight.Off;
             if ((IsMissing(unit, sight) && !isExcused) || (unit.Tag.IsFaulty && unit.Tag.IsService && sight.Runs(unit)))
             {
                 yield return $"{unit.Name} is not healthy";

@@ -54,7 +54,8 @@ internal sealed class TwoUsers(
         }
         else if (session.Steps[^1] is { Other: null } last)
         {
-            await _advice.FollowAsync(last.Output);
+            // The advice during a wait ends with that wait.
+            await _advice.FollowAsync(string.Join('\n', last.Output.Split('\n').Where(line => !WaitCheck.HasWaited(line))));
         }
     }
 

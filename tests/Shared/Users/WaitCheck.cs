@@ -37,6 +37,6 @@ internal static partial class WaitCheck
 
     private static string? AppOf(Order order) => order.App ?? (order.Secret.Name?.Split('-') is [var app, "key"] ? app : null);
 
-    [GeneratedRegex(@"(?:has reserved the|needs the) (.*?)(?:\. '| too\.)")]
+    [GeneratedRegex(@"(?:has reserved the|needs the) (.*?)(?:\. '|\.\n| too\.)")]
     private static partial Regex Resource();
 }

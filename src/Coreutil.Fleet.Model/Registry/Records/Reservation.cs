@@ -57,8 +57,11 @@ public sealed record Blocker(string Title, string Resource)
 
     public string? By { get; init; }
 
-    /// <summary>The command that aborts it, in quotes. Null if it has not begun.</summary>
+    /// <summary>The command that aborts it, in quotes. Null if it has not begun, or is past that point.</summary>
     public string? Abort { get; init; }
+
+    [JsonIgnore]
+    public bool HasBegun => Deployment is not null || Abort is not null;
 
     /// <summary>For a command in the queue: the operation for which that one waits, with the way to abort it. Or null.</summary>
     public string? WaitsFor { get; init; }
@@ -67,7 +70,7 @@ public sealed record Blocker(string Title, string Resource)
     [JsonIgnore]
     public Ticket? Ticket { get; init; }
 
-    public override string ToString() => Abort is null
-        ? $"{Title} comes first, and needs the {Resource} too: wait for it"
-        : $"{Title} is under way, and has reserved the {Resource}: wait for it, or abort it with {Abort}";
+    public override string ToString() => HasBegun
+        ? $"{Title} is under way, and has reserved the {Resource}: wait for it{(Abort is null ? "" : $", or abort it with {Abort}")}"
+        : $"{Title} comes first, and needs the {Resource} too: wait for it";
 }
