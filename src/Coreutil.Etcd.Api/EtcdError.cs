@@ -27,6 +27,12 @@ public enum EtcdErrorCode
 /// <summary>An error of the v2 API, with its code, its cause and the store's index at that time. The index is 0 if the store was not asked.</summary>
 public sealed record EtcdError(EtcdErrorCode Code, string Cause, ulong Index)
 {
+    /// <summary>Marks the refusal of a write that can never be applied, so that a client may send it to another member.</summary>
+    public const string NotAppliedHeader = "X-Etcd-Not-Applied";
+
+    /// <inheritdoc cref="NotAppliedHeader"/>
+    public bool IsNotApplied { get; init; }
+
     /// <summary>The text from the server. It may differ from the known text, for example in another release.</summary>
     public string? MessageOverride { get; init; }
 

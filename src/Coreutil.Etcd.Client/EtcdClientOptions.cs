@@ -104,6 +104,9 @@ public sealed record EtcdReply(int Status, byte[] Body, ulong EtcdIndex, Uri End
     /// <summary>The v3 gateway says that the v2 API has the same keys. Only coreutil's etcd does.</summary>
     public bool HasSharedKeys { get; init; }
 
+    /// <inheritdoc cref="Api.EtcdError.NotAppliedHeader"/>
+    internal bool IsNotApplied { get; init; }
+
     /// <inheritdoc cref="Api.RefreshBatch.Header"/>
     internal string Refreshed { get; init; } = "";
 

@@ -187,6 +187,7 @@ public sealed class EtcdHttpClient : IDisposable
         {
             ClusterId = cluster,
             HasSharedKeys = reply.Headers.Contains("X-Etcd-Keyspace"),
+            IsNotApplied = reply.Headers.Contains(EtcdError.NotAppliedHeader),
             Refreshed = reply.Headers.TryGetValues(RefreshBatch.Header, out var marks) ? marks.First() : "",
         };
         request.OnBegun?.Invoke(begun);

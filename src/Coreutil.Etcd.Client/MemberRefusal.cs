@@ -18,8 +18,11 @@ internal static class MemberRefusal
         reply.Status == (int)HttpStatusCode.BadRequest
         && ServerReason.Of(reply) is $"{OfTheServer} rpc not supported for learner" or $"{OfTheServer} not capable";
 
-    /// <summary>True for a failure that is reported before a write is proposed. After any other the write may happen.</summary>
-    public static bool IsBeforeProposal(EtcdReply reply) => HasAny(
+    /// <summary>
+    /// True for a failure that is reported before a write is proposed. After any other the write may happen. Upstream etcd and our
+    /// releases up to 0.5.0 tell it only by their words.
+    /// </summary>
+    public static bool IsBeforeProposal(EtcdReply reply) => reply.IsNotApplied || HasAny(
         ServerReason.Of(reply) ?? "",
         $"{OfTheServer} no leader",
         "not supported for learner",

@@ -21,6 +21,9 @@ public enum RpcCode
 /// <summary>Why a call has failed.</summary>
 public sealed record RpcError(RpcCode Code, string Message)
 {
+    /// <summary>The write can never be applied, although the code alone would leave that open.</summary>
+    public bool IsNotApplied { get; init; }
+
     /// <summary>The status with which the JSON gateway answers.</summary>
     public int HttpStatus => Code switch
     {

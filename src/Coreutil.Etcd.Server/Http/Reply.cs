@@ -69,7 +69,17 @@ internal static class Reply
     public static Task ErrorAsync(HttpContext context, EtcdError error)
     {
         context.Response.Headers["X-Etcd-Index"] = Text(error.Index);
+        MarkNotApplied(context, error.IsNotApplied);
         return WriteAsync(context, error.HttpStatus, Json, EtcdJson.WriteError(error));
+    }
+
+    /// <inheritdoc cref="EtcdError.NotAppliedHeader"/>
+    public static void MarkNotApplied(HttpContext context, bool isNotApplied = true)
+    {
+        if (isNotApplied && !context.Response.HasStarted)
+        {
+            context.Response.Headers[EtcdError.NotAppliedHeader] = "true";
+        }
     }
 
     public static string Text(ulong number) => number.ToString(System.Globalization.CultureInfo.InvariantCulture);

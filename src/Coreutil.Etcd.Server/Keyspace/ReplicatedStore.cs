@@ -35,13 +35,13 @@ internal sealed class ReplicatedStore(ConsensusLoop loop, StoreStateMachine mach
     {
         if (Quota.Refuse(command) is { } full)
         {
-            return StoreResult.Refused(full);
+            return StoreResult.Refused(full, isNotApplied: true);
         }
 
         using var room = await TakeRoomAsync(CostOf(command), cancel);
         if (room is null)
         {
-            return StoreResult.Refused(WriteBudget.NoRoom);
+            return StoreResult.Refused(WriteBudget.NoRoom, isNotApplied: true);
         }
 
         return StoreResult.Of(await loop.ProposeAsync(QueueOrder.Marked(command, View), cancel));

@@ -139,6 +139,7 @@ internal sealed partial class ReverseProxy(
 
         if (outcome == BodyOutcome.NoRoom)
         {
+            Reply.MarkNotApplied(context);
             await Reply.MessageAsync(context, StatusCodes.Status503ServiceUnavailable, $"proxy: {BodyBudget.NoRoom}");
             return null;
         }
@@ -167,6 +168,7 @@ internal sealed partial class ReverseProxy(
         if (available.IsEmpty)
         {
             metrics.CountDropped(context.Request.Method, "zero_endpoints");
+            Reply.MarkNotApplied(context);
             await Reply.MessageAsync(context, StatusCodes.Status503ServiceUnavailable, "proxy: zero endpoints currently available");
             return null;
         }

@@ -15,14 +15,19 @@ internal sealed record StoreResult(StoreOutcome Outcome, ulong RaftIndex, ulong 
     {
         if (result.Failure is { } failure)
         {
-            return Refused(TextOf(failure));
+            return Refused(TextOf(failure), IsFinal(failure));
         }
 
         var outcome = (StoreOutcome?)result.Outcome ?? _noEvents;
         return new StoreResult(outcome, result.Position.Index, result.Position.Term) { MembershipRefusal = result.MembershipRefusal };
     }
 
-    public static StoreResult Refused(string cause) => Refused(new EtcdError(EtcdErrorCode.RaftInternal, $"etcdserver: {cause}", 0));
+    public static StoreResult Refused(string cause, bool isNotApplied = false) =>
+        Refused(new EtcdError(EtcdErrorCode.RaftInternal, $"etcdserver: {cause}", 0) { IsNotApplied = isNotApplied });
+
+    /// <summary>True if the write has not reached the log.</summary>
+    public static bool IsFinal(RequestFailure failure) =>
+        failure is RequestFailure.DiskIsFull or RequestFailure.TooManyUncommitted or RequestFailure.UnreadableFormat;
 
     public static StoreResult Refused(EtcdError refusal) => new(_noEvents with { Refusal = refusal }, 0, 0);
 

@@ -31,13 +31,15 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         from id in PlacesOf(job, step.Machine)
         select _restarts.CountAllowed(job, id, IsNew(step))).Sum();
 
-    /// <summary>Returns the step as it must begin. It does not test a service that a user has stopped since the plan.</summary>
-    public DeployStep WithPresentTarget(DeployStep step) =>
-        step.TestsService && state.Jobs.TryGetValue(step.Unit, out var job) && IsEndedByUser(job)
-            ? step with { Target = job.TargetState }
-            : step;
+    /// <summary>Returns the step as it must begin. It does not test a service that a user has stopped or destroyed since the plan.</summary>
+    public DeployStep WithPresentTarget(DeployStep step)
+    {
+        var job = state.Jobs.GetValueOrDefault(step.Unit);
+        return step.TestsService && IsEndedByUser(step, job) ? step with { Target = job?.TargetState ?? TargetState.Inactive } : step;
+    }
 
-    private static bool IsEndedByUser(Job job) => job.IsStopped || job.TargetState == TargetState.Inactive;
+    private static bool IsEndedByUser(DeployStep step, Job? job) =>
+        job is null ? step.From is not null : job.IsStopped || job.TargetState == TargetState.Inactive;
 
     private static bool IsNew(DeployStep step) => step is { From: null, Renames: null } or { IsCheck: true };
 
@@ -55,9 +57,9 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
             return $"{step.Unit} was replaced by somebody else";
         }
 
-        if (job is not null && IsStoppedInTest(step, job))
+        if (IsStoppedInTest(step, job))
         {
-            return $"somebody has stopped {step.Unit} before its new file had passed";
+            return $"somebody has {(job is null ? "destroyed" : "stopped")} {step.Unit} before its new file had passed";
         }
 
         // The later steps rely on a command, so it cannot be left out.
@@ -69,9 +71,15 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     }
 
     /// <summary>Such a stop must not count as a pass, because a broken file would then go on to the healthy instances.</summary>
-    private bool IsStoppedInTest(DeployStep step, Job job)
+    private bool IsStoppedInTest(DeployStep step, Job? job)
     {
-        if (!step.TestsService || !IsEndedByUser(job) || !deployment.Batch.Contains(step))
+        if (!step.TestsService || !IsEndedByUser(step, job) || !deployment.Batch.Contains(step))
+        {
+            return false;
+        }
+
+        bool fileStays = deployment.Plan.Steps.Any(one => one.To == step.To && one.TestsService && state.Jobs.ContainsKey(one.Unit));
+        if (!fileStays)
         {
             return false;
         }

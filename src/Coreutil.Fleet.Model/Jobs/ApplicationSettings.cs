@@ -110,9 +110,13 @@ public sealed record ApplicationSettings
     public string? MissingSecret => Credentials.FirstOrDefault(name => !Secrets.Any(secret => secret.Name == name));
 
     /// <summary>Leaves out invalid values, and describes the first setting that does not fit the rest of the unit.</summary>
-    public static (ApplicationSettings Settings, string? Mistake) Read(string unitName, UnitFile file) => Read(new(unitName, file));
+    public static (ApplicationSettings Settings, string? Mistake) Read(string unitName, UnitFile file)
+    {
+        var (settings, mistake) = Read(new(unitName, file));
+        return (settings, mistake?.Message);
+    }
 
-    internal static (ApplicationSettings Settings, string? Mistake) Read(XFleetSection section)
+    internal static (ApplicationSettings Settings, SettingError? Mistake) Read(XFleetSection section)
     {
         var (revision, used) = section.FindNeededRevision();
         bool isOnce = section.One(XFleetTable.Once) == true;
@@ -171,7 +175,7 @@ public sealed record ApplicationSettings
     /// <summary>True if the unit must stay with the volumes of its image. A stand-in only follows their owner.</summary>
     internal bool TiesToImageVolumes(string unit) => KeepsImageVolumes && ImageVolumes!.Owner == unit;
 
-    private static string? FindMisuse(ApplicationSettings settings, XFleetSection section)
+    private static SettingError? FindMisuse(ApplicationSettings settings, XFleetSection section)
     {
         if (settings.Schedule is { } schedule && FindMisuseOfTimer(schedule, section.File) is { } misuse)
         {
@@ -181,61 +185,65 @@ public sealed record ApplicationSettings
         string type = UnitName.Suffix(section.Unit);
         if (type != "service" && settings.Used is { } used && !(type == "timer" && used == "Once"))
         {
-            return $"{used}= has no effect in a {type} unit: write it into the service";
+            return new(used, $"{used}= has no effect in a {type} unit: write it into the service");
         }
 
         var problems = settings.Container is null ? [] : XFleetWarnings.FindInContainer(section.Unit, section.File);
         if (problems.FirstOrDefault(problem => problem.IsRefusal) is { } refused)
         {
-            return refused.What;
+            return new(null, refused.What);
         }
 
         if (settings.TiesToImageVolumes(section.Unit) && section.One(XFleetTable.Sticky) == Stickiness.None)
         {
-            return "ImageVolumes=keep ties the unit to its machine, so it cannot be used with Sticky=false: remove one of them";
+            return new(
+                "ImageVolumes",
+                "ImageVolumes=keep ties the unit to its machine, so it cannot be used with Sticky=false: remove one of them");
         }
 
         if (settings.CheckRestart is not null && !section.Has(XFleetTable.Check))
         {
-            return "CheckRestartSec= needs Check=";
+            return new("CheckRestartSec", "CheckRestartSec= needs Check=");
         }
 
         bool isOnce = settings.IsJob || settings.Schedule is not null;
         if (isOnce && section.One(XFleetTable.Global))
         {
-            return "Once cannot be used with Global";
+            return new("Once", "Once cannot be used with Global");
         }
 
         return settings.IsJob ? FindMisuseOfJob(settings, section.File) : FindMisuseOfSite(section, settings.Routes);
     }
 
-    private static string? FindMisuseOfJob(ApplicationSettings settings, UnitFile file)
+    private static SettingError? FindMisuseOfJob(ApplicationSettings settings, UnitFile file)
     {
         if (settings.CheckRestart is not null || settings.MoveAfterRestarts is not null)
         {
-            return "Once cannot be used with CheckRestartSec or MoveAfterRestarts, because the job would run again";
+            return new("Once", "Once cannot be used with CheckRestartSec or MoveAfterRestarts, because the job would run again");
         }
 
         if (file.Value("Service", "Type") is { } type and not ("" or "oneshot" or "simple" or "exec" or "idle"))
         {
-            return $"Once cannot be used with Type={type}: write Type=oneshot";
+            return new("Once", $"Once cannot be used with Type={type}: write Type=oneshot");
         }
 
         return file.Value("Service", "Restart") is ("always" or "on-success") and var restart
-            ? $"Once cannot be used with Restart={restart}, because the job would never end"
+            ? new("Once", $"Once cannot be used with Restart={restart}, because the job would never end")
             : null;
     }
 
-    private static string? FindMisuseOfTimer(TimerSchedule schedule, UnitFile file)
+    private static SettingError? FindMisuseOfTimer(TimerSchedule schedule, UnitFile file)
     {
         if (schedule.Unreadable is { } line)
         {
-            return $"Once cannot be used with {line}, because fleet does not know this form or time zone: see docs/reference/job-rules.md";
+            return new(
+                "Once",
+                $"Once cannot be used with {line}, because fleet does not know this form or time zone: see docs/reference/job-rules.md");
         }
 
         return file.Options.Any(option => TimerSchedule.FirstTriggers.Contains(option.Name))
             ? null
-            : "Once cannot be used with a timer without OnCalendar= or OnActiveSec=, because it would never fire";
+            : new("Once", "Once cannot be used with a timer without OnCalendar= or OnActiveSec=, because it would never fire");
     }
 
     private static SiteSettings ReadSite(XFleetSection section, ImmutableArray<Route> routes)
@@ -267,23 +275,25 @@ public sealed record ApplicationSettings
         };
     }
 
-    private static string? FindMisuseOfSite(XFleetSection section, ImmutableArray<Route> routes)
+    private static SettingError? FindMisuseOfSite(XFleetSection section, ImmutableArray<Route> routes)
     {
         if (routes.FirstOrDefault(route => route is { IsWildcard: true, IsSecure: true }) is { } wildcard
             && !section.Has(XFleetTable.RouteCertificate))
         {
-            return $"Route={wildcard} needs RouteCertificate=, because fleet orders no certificate for a wildcard";
+            return new("Route", $"Route={wildcard} needs RouteCertificate=, because fleet orders no certificate for a wildcard");
         }
 
         var redirected = section.All(XFleetTable.RouteRedirect);
         if (routes.FirstOrDefault(route => redirected.Contains(route.Host)) is { } own)
         {
-            return $"RouteRedirect={own.Host} is also the host of Route={own}: name the host to redirect from";
+            return new("RouteRedirect", $"RouteRedirect={own.Host} is also the host of Route={own}: name the host to redirect from");
         }
 
         // A template's routes with %i are not known yet.
         bool lacksTarget = !routes.IsEmpty && routes.All(route => route.IsWildcard) && !UnitName.IsTemplate(section.Unit);
-        return lacksTarget && !redirected.IsEmpty ? "RouteRedirect= needs a Route= without a wildcard, to which it leads" : null;
+        return lacksTarget && !redirected.IsEmpty ? new(
+            "RouteRedirect",
+            "RouteRedirect= needs a Route= without a wildcard, to which it leads") : null;
     }
 
     private static BackupSettings? ReadBackup(XFleetSection section)
@@ -300,33 +310,37 @@ public sealed record ApplicationSettings
             section.One(XFleetTable.BackupPause) ?? BackupSettings.DefaultPause);
     }
 
-    private static string? FindMisuseOfBackup(ApplicationSettings settings, XFleetSection section)
+    private static SettingError? FindMisuseOfBackup(ApplicationSettings settings, XFleetSection section)
     {
         if (section.One(XFleetTable.Global) || section.One(XFleetTable.Sticky) == Stickiness.None)
         {
-            return "Backup= ties the unit to one machine, so it cannot be used with Global=true or Sticky=false: remove one of them";
+            return new(
+                "Backup",
+                "Backup= ties the unit to one machine, so it cannot be used with Global=true or Sticky=false: remove one of them");
         }
 
         if (settings.KeepsImageVolumes)
         {
-            return "Backup= does not cover the volumes of ImageVolumes=keep: "
-                + "make sure that each VOLUME of the image has a Volume= line, and remove ImageVolumes=keep";
+            return new("Backup", "Backup= does not cover the volumes of ImageVolumes=keep: "
+                + "make sure that each VOLUME of the image has a Volume= line, and remove ImageVolumes=keep");
         }
 
         bool hasWatchdog = TimeSpanText.TryParse(section.File.Value("Service", "WatchdogSec") ?? "0", out var span) && span > TimeSpan.Zero;
         if (hasWatchdog && settings.Backup?.Pause > TimeSpan.Zero)
         {
-            return "WatchdogSec= would kill the unit during the pause of Backup=: remove it";
+            return new("Backup", "WatchdogSec= would kill the unit during the pause of Backup=: remove it");
         }
 
         var places = NamedData.WrittenPlaces(NamedData.Read(section.Unit, section.File, settings.Container));
         if (Array.Find(places, IsVague) is { } vague)
         {
-            return $"Backup= cannot find {vague} on each machine: write its name without variables, specifiers and '..'";
+            return new(
+                "Backup",
+                $"Backup= cannot find {vague} on each machine: write its name without variables, specifiers and '..'");
         }
 
         return places.Length == 0 && !UnitName.IsTemplate(section.Unit)
-            ? "Backup= needs data: add StateDirectory=, or a Volume= to which the container writes"
+            ? new("Backup", "Backup= needs data: add StateDirectory=, or a Volume= to which the container writes")
             : null;
     }
 

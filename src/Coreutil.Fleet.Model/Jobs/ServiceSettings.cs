@@ -94,7 +94,7 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
         return settings.IsWithdrawn ? settings with { Delay = section.One(XFleetTable.AnnounceDelaySec) ?? _usualDelay } : settings;
     }
 
-    internal static string? FindMisuse(XFleetSection section)
+    internal static SettingError? FindMisuse(XFleetSection section)
     {
         if (section.Has(XFleetTable.Port))
         {
@@ -103,10 +103,10 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
 
         if (section.One(XFleetTable.Check) is { Port: OwnPort } check)
         {
-            return $"Check={check.PathAndQuery} is not a URL such as http://:8080/health, so it needs Port=";
+            return new("Check", $"Check={check.PathAndQuery} is not a URL such as http://:8080/health, so it needs Port=");
         }
 
-        return section.Has(XFleetTable.Route) ? "Route= needs Port=auto, or Port= with the program's own port" : null;
+        return section.Has(XFleetTable.Route) ? new("Route", "Route= needs Port=auto, or Port= with the program's own port") : null;
     }
 
     /// <summary>Returns the first route that leads to the path, or else the first one. Exact hosts and https go first.</summary>

@@ -114,7 +114,7 @@ public sealed record XFleetRequirements
     public ApplicationSettings Application { get; init; } = ApplicationSettings.None;
 
     /// <summary>Describes the first invalid value among coreutil's settings. Such a setting has no effect.</summary>
-    private string? Mistake { get; init; }
+    private SettingError? Mistake { get; init; }
 
     /// <inheritdoc cref="XFleetSetting.SuitsAnyCommand"/>
     public static bool SuitsAnyCommand(string setting) => XFleetTable.Find(setting) is { SuitsAnyCommand: true };
@@ -187,30 +187,32 @@ public sealed record XFleetRequirements
     }
 
     /// <summary>Returns why no machine can ever meet these requirements, or null. The texts are those of upstream fleet's API.</summary>
-    public string? FindContradiction()
+    public string? FindContradiction() => FindError()?.Message;
+
+    internal SettingError? FindError()
     {
         foreach (string peer in Peers)
         {
             if (Conflicts.FirstOrDefault(pattern => GoPath.IsMatch(pattern, peer)) is { } conflict)
             {
-                return $"unresolvable requirements: peer \"{peer}\" matches conflict \"{conflict}\"";
+                return new("MachineOf", $"unresolvable requirements: peer \"{peer}\" matches conflict \"{conflict}\"");
             }
 
             if (Replaces.FirstOrDefault(pattern => GoPath.IsMatch(pattern, peer)) is { } replaced)
             {
-                return $"unresolvable requirements: peer \"{peer}\" matches replace \"{replaced}\"";
+                return new("MachineOf", $"unresolvable requirements: peer \"{peer}\" matches replace \"{replaced}\"");
             }
         }
 
         return this switch
         {
-            { MachineId: not null, Peers.Count: > 0 } => "MachineID cannot be used with Peers",
-            { MachineId: not null, Conflicts.Count: > 0 } => "MachineID cannot be used with Conflicts",
-            { MachineId: not null, IsGlobal: true } => "MachineID cannot be used with Global",
-            { MachineId: not null, Replaces.Count: > 0 } => "MachineID cannot be used with Replaces",
-            { IsGlobal: true, Peers.Count: > 0 } => "Global cannot be used with Peers",
-            { IsGlobal: true, Replaces.Count: > 0 } => "Global cannot be used with Replaces",
-            { Conflicts.Count: > 0, Replaces.Count: > 0 } => "Conflicts cannot be used with Replaces",
+            { MachineId: not null, Peers.Count: > 0 } => new("MachineID", "MachineID cannot be used with Peers"),
+            { MachineId: not null, Conflicts.Count: > 0 } => new("MachineID", "MachineID cannot be used with Conflicts"),
+            { MachineId: not null, IsGlobal: true } => new("MachineID", "MachineID cannot be used with Global"),
+            { MachineId: not null, Replaces.Count: > 0 } => new("MachineID", "MachineID cannot be used with Replaces"),
+            { IsGlobal: true, Peers.Count: > 0 } => new("Global", "Global cannot be used with Peers"),
+            { IsGlobal: true, Replaces.Count: > 0 } => new("Global", "Global cannot be used with Replaces"),
+            { Conflicts.Count: > 0, Replaces.Count: > 0 } => new("Conflicts", "Conflicts cannot be used with Replaces"),
             _ => Mistake,
         };
     }

@@ -27,7 +27,11 @@ public sealed class XFleetSection(string unit, UnitFile file)
         [.. ValuesOf(setting).Take(LimitOf(setting)).Select(setting.Parse).OfType<T>()];
 
     /// <summary>Describes the first invalid value, or returns null.</summary>
-    public string? FindError() => XFleetTable.Rows.Where(Has).Select(FindError).FirstOrDefault(error => error is not null);
+    internal SettingError? FindError() => (
+        from setting in XFleetTable.Rows.Where(Has)
+        let message = FindError(setting)
+        where message is not null
+        select new SettingError(setting.Name, message)).FirstOrDefault();
 
     /// <summary>The result does not depend on the unit's name, because a template and its instances share one stored file.</summary>
     public (int Revision, string? Setting) FindNeededRevision()

@@ -57,10 +57,9 @@ public static class XFleetWarnings
             yield return (options[problem.Option].Line, problem.What, problem.IsRefusal);
         }
 
-        if (requirements.FindContradiction() is { } refusal && !problems.Any(problem => problem.What == refusal))
+        if (requirements.FindError() is { Setting: { } name, Message: var refusal })
         {
-            // A refusal begins with the name of a setting, or else it concerns a peer.
-            var refused = byKind[refusal.Split(' ', '=')[0]].LastOrDefault() ?? byKind["MachineOf"].LastOrDefault(options[0]);
+            var refused = byKind[name].LastOrDefault(options[0]);
             yield return (refused.Line, $"{refusal}: fleet refuses the unit", true);
         }
     }

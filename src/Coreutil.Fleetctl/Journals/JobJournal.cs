@@ -44,7 +44,8 @@ internal sealed class JobJournal
     {
         if (entry.IsOfManager)
         {
-            _hasGap |= entry.Text.Contains(UnitJournal.LossNotice, StringComparison.Ordinal);
+            // unitd of 0.5.0 has only the words.
+            _hasGap |= entry.IsLoss || entry.Text.Contains(UnitJournal.LossNotice, StringComparison.Ordinal);
             if (!_ofManager.Contains(entry))
             {
                 _ofManager.Add(entry);

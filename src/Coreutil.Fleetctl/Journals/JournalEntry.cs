@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Coreutil.Supervisor.Journal;
 
 namespace Coreutil.Fleetctl.Journals;
 
@@ -11,6 +12,9 @@ namespace Coreutil.Fleetctl.Journals;
 /// <param name="Ending">What followed the text in the output.</param>
 internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManager, string Text, string Ending = "\n")
 {
+    /// <summary>The entry stands for lines that the journal has dropped.</summary>
+    public bool IsLoss { get; private init; }
+
     /// <summary>Returns null for a remark of journalctl, and for an event that Podman keeps in the journal.</summary>
     /// <exception cref="IOException">The line is incomplete.</exception>
     public static JournalEntry? Parse(string line)
@@ -48,7 +52,10 @@ internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManage
             "nul" => "\0",
             _ => "\n",
         };
-        return new(DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(microseconds), isOfManager, Field(entry, "MESSAGE") ?? "", ending);
+        return new(DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(microseconds), isOfManager, Field(entry, "MESSAGE") ?? "", ending)
+        {
+            IsLoss = Field(entry, "MESSAGE_ID") == JournalLine.LossId,
+        };
     }
 
     private static string? Field(JsonElement entry, string name) => entry.TryGetProperty(name, out var value) ? TextOf(value) : null;

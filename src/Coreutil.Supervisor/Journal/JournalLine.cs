@@ -13,6 +13,9 @@ public readonly record struct JournalLine(DateTimeOffset Time, string Boot, int 
     /// <summary>The identifier of unitd's own lines.</summary>
     public const string Own = "unitd";
 
+    /// <summary>journald's MESSAGE_ID for a notice of lost messages. In unitd's journal, that is an own line without a PID.</summary>
+    public const string LossId = "e9bf28e6e834481bb6f48f548ad13606";
+
     /// <summary>A text of this many bytes is a piece of a line, which continues in the next entry.</summary>
     public const int LongestText = 48 * 1024;
 
@@ -35,6 +38,11 @@ public readonly record struct JournalLine(DateTimeOffset Time, string Boot, int 
             json.WriteString("_PID"u8, Pid.ToString(CultureInfo.InvariantCulture));
             json.WriteString(Identifier == Own ? "UNIT"u8 : "_SYSTEMD_UNIT"u8, unit);
             json.WriteString("MESSAGE"u8, Text);
+            if (Identifier == Own && Pid == 0)
+            {
+                json.WriteString("MESSAGE_ID"u8, LossId);
+            }
+
             if (Encoding.UTF8.GetByteCount(Text) >= LongestText)
             {
                 json.WriteString("_LINE_BREAK"u8, "line-max");

@@ -103,7 +103,7 @@ public sealed class UnitJournal(string path, long maximumBytes = UnitJournal.Lar
     private static JournalLine Notice(JournalLine next, string count, string reason) => next with
     {
         Priority = Priorities.Warning,
-        Pid = Environment.ProcessId,
+        Pid = 0,
         Identifier = JournalLine.Own,
         Text = $"{count} {LossNotice}: they {reason}.",
     };

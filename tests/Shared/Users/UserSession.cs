@@ -83,6 +83,12 @@ internal sealed class UserSession(IUserCluster cluster)
             await SwitchOffAsync(machine);
         }
 
+        // A deployment that only removes units cannot be aborted. Its removals belong to this step, and not to the next user's.
+        if ((await command).Output.Has("is removing units"))
+        {
+            await cluster.PauseAsync(TimeSpan.FromSeconds(30));
+        }
+
         var step = await AwaitAsync(order, command, before);
         return await CheckAsync(step, [.. _results.Judge(step)]);
     }

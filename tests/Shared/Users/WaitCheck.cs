@@ -7,7 +7,11 @@ internal static partial class WaitCheck
 {
     public static bool HasWaited(string output) => Resource().IsMatch(output);
 
-    public static string? Judge(Order order, string output, Order other)
+    /// <summary>Judges each wait of the command by itself, so that a needed one does not excuse another.</summary>
+    public static string? Judge(Order order, string output, Order other) =>
+        output.Split("Waiting ").Select(wait => JudgeOne(order, wait, other)).FirstOrDefault(fault => fault is not null);
+
+    private static string? JudgeOne(Order order, string output, Order other)
     {
         if (Resource().Match(output) is not { Success: true, Groups: [_, { Value: var resource }] })
         {

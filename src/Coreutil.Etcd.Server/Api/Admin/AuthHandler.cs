@@ -22,6 +22,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         catch (TimeoutException undecided)
         {
             // Either the store is full and refused the change, or no quorum answered. In the second case the change may still be made.
+            Reply.MarkNotApplied(context, member.Store.Quota.Alarm is not null);
             await Reply.MessageAsync(context, StatusCodes.Status500InternalServerError, member.Store.Quota.Alarm ?? undecided.Message);
         }
     }

@@ -179,6 +179,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
         if (result.Outcome.Refusal is { } undecided)
         {
             LogRefused(log, $"{kind} of member {id}", undecided.Cause);
+            Reply.MarkNotApplied(context, undecided.IsNotApplied);
             await FailAsync(context, undecided.Cause);
             return false;
         }

@@ -126,7 +126,7 @@ internal sealed class KeysHandler(
 
         if (outcome == BodyOutcome.NoRoom)
         {
-            return Refused(EtcdErrorCode.RaftInternal, $"etcdserver: {BodyBudget.NoRoom}");
+            return new(null, StoreResult.Refused(BodyBudget.NoRoom, isNotApplied: true).Outcome.Refusal);
         }
 
         await LongWork.BeginIfLargeAsync(body.Length);

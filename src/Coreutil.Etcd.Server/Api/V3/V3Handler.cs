@@ -147,6 +147,7 @@ internal sealed class V3Handler(V3Member member, Func<RpcMethod[]> listMethods, 
         catch (RpcException refused)
         {
             code = refused.Error.Code;
+            Reply.MarkNotApplied(call.Http, refused.Error.IsNotApplied);
             call.End(refused.Error);
         }
         catch (OperationCanceledException) when (!call.Http.RequestAborted.IsCancellationRequested)

@@ -71,7 +71,7 @@ internal sealed class V3Member(EtcdConfig config, LocalMember local, V3Access ac
     {
         null => null,
         RequestFailure.TooManyUncommitted => V3Errors.TooManyRequests,
-        _ => V3Errors.Of(RpcCode.Unavailable, StoreResult.TextOf(failure.Value)),
+        _ => V3Errors.Of(RpcCode.Unavailable, StoreResult.TextOf(failure.Value)) with { IsNotApplied = StoreResult.IsFinal(failure.Value) },
     });
 
     /// <summary>A client of HTTP/2 gives up by resetting its stream, and one of HTTP/1 by closing its connection.</summary>

@@ -114,6 +114,14 @@ public sealed class JobOutputTests
         Assert.Equal(ofFleetctl, await running);
     }
 
+    [Fact]
+    public async Task A_loss_is_known_without_its_words()
+    {
+        string notice = new JournalLine(DateTimeOffset.FromUnixTimeSeconds(4), "boot", 4, 0, JournalLine.Own, "gone").FormatJson("n1", "a");
+
+        Assert.False(await ReadAsync([_start, notice, Entry(4, "c"), _end]));
+    }
+
     private static string Entry(int second, string text, string program = "sh") =>
         new JournalLine(DateTimeOffset.FromUnixTimeSeconds(second), "boot", 6, 1, program, text).FormatJson("n1", "a.service");
 

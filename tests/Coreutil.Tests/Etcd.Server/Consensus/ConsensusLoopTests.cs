@@ -286,6 +286,7 @@ public sealed class ConsensusLoopTests
             await member.SettleAsync();
 
             Assert.Contains("no space left on the disk", refused.Outcome.Refusal!.Cause, StringComparison.Ordinal);
+            Assert.True(refused.Outcome.Refusal.IsNotApplied);
             Assert.Equal(Second, Assert.Single(member.Peers.SentSince(before).OfType<Message.TimeoutNow>()).To);
             var metrics = new PrometheusText();
             member.Metrics.WriteTo(metrics);

@@ -85,6 +85,8 @@ public sealed partial class FleetApiTests
     [InlineData("POST", "x-data/forget", """{"name":"a.service","dryRun":true}""", 400, "invalid")]
     [InlineData("POST", "x-operations", """{"kind":"Drain","machines":["m1"],"dryRun":"yes"}""", 400, "invalid")]
     [InlineData("POST", "x-operations", """{"kind":"Drain","machines":["m1"],"dryRun":true}""", 200, null)]
+    [InlineData("POST", "x-operations?dryRun=true", """{"kind":"Drain","machines":["m1"]}""", 400, "invalid")]
+    [InlineData("DELETE", "x-secrets/key", """{"dryRun":true}""", 400, "invalid")]
     [InlineData("GET", "units/none.service", "", 404, null)]
     public async Task Only_our_own_errors_have_codes_and_a_dry_run_changes_nothing(
         string method, string path, string body, int status, string? code)
