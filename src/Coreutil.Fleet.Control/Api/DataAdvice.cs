@@ -95,9 +95,6 @@ internal sealed class DataAdvice(ClusterState state)
 
     private string? WhyRefused(DataRequest request) => new DataPlanner(state, now: default).Plan(request).Refusal;
 
-    private string? WhyRefused(string unit, string? machineId, string? emptied = null)
-    {
-        var orders = new DataOrders(state, now: default);
-        return orders.Use(unit, machineId, isForced: false, strays: [], emptied) ?? DataChoiceEffects.WhyRefused(orders.After);
-    }
+    private string? WhyRefused(string unit, string? machineId, string? emptied = null) =>
+        new DataOrders(state, now: default).Use(unit, machineId, isForced: false, strays: [], emptied);
 }

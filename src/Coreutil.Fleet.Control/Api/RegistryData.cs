@@ -45,8 +45,7 @@ public sealed partial class RegistryData(
         var orders = await CarryOutAsync(Use, cancel);
         return new([.. gaps, .. LostJobs.OfChoice(choice.Unit, views, orders.Chosen, before)]);
 
-        string? Use(DataOrders one) =>
-            one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays, emptied) ?? DataChoiceEffects.WhyRefused(one.After);
+        string? Use(DataOrders one) => one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays, emptied);
     }
 
     public async Task<DataCopy[]> ForgetDataAsync(DataSelection selection, CancellationToken cancel)

@@ -152,7 +152,7 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
     /// <summary>A run without its timer would lose its result, and after a halt nothing would show that it is a job.</summary>
     private string? WhyTimerStays(DeployStep step) =>
         _changes.WantedFile(step) is null && state.Jobs.GetValueOrDefault(step.Unit)?.Requirements.Triggered is { } service
-            ? Readiness.WhyBusy(state, new(service))
+            ? RunningJobs.WhyBusy(state, new(service))
             : null;
 
     /// <summary>A restore gives a broken instance its old file even if no machine fits that file at present.</summary>

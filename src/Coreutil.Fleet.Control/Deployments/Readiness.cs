@@ -149,15 +149,6 @@ public static class Readiness
             .Any(name => state.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Launched });
     }
 
-    /// <summary>
-    /// Returns a reason if the instance is a command that is running now, such as a backup. It must end before it is stopped.
-    /// </summary>
-    public static string? WhyBusy(ClusterState state, Instance instance)
-    {
-        bool isRunning = state.Jobs.TryGetValue(instance.Unit, out var job) && RunningJobs.IsRunning(state, job, instance.Machine);
-        return isRunning ? $"{instance.Unit} has not finished its command" : null;
-    }
-
     /// <summary>Returns a trouble that makes further waiting useless, or null.</summary>
     public static string? FindFailure(ClusterState state, Job job, string? machineId) => state.StateOf(job, machineId) switch
     {

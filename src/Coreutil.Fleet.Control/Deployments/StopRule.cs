@@ -91,9 +91,9 @@ public sealed class StopRule
         return null;
     }
 
-    /// <inheritdoc cref="Readiness.WhyBusy"/>
+    /// <inheritdoc cref="RunningJobs.WhyBusy"/>
     public string? WhyBusy(IEnumerable<Instance> stops) =>
-        stops.Select(instance => Readiness.WhyBusy(_state, instance)).FirstOrDefault(reason => reason is not null);
+        stops.Select(instance => RunningJobs.WhyBusy(_state, instance)).FirstOrDefault(reason => reason is not null);
 
     /// <summary>Returns why the instances may not stop together even when all others are healthy, or null.</summary>
     public string? WhyNever(IReadOnlyCollection<Instance> stops, int maxUnavailable) => ServingIn(stops)

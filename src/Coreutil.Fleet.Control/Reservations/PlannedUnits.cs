@@ -13,8 +13,13 @@ internal static class PlannedUnits
     public static bool IsHarmed(Deployment deployment, Proposal proposal, ClusterState state)
     {
         var steps = deployment.Plan.Steps.Where(step => step.Machine is null).ToLookup(step => step.Unit);
-        bool isHarmed = proposal.Changed.Any(ReplacesFile) || Collides(isDone: true) || Collides(isDone: false);
+        bool isHarmed = proposal.Changed.Any(job => ReplacesFile(job) || JoinsPruned(job))
+            || Collides(isDone: true)
+            || Collides(isDone: false);
         return isHarmed && AdmissionRules.Judge(proposal).Refusal is null;
+
+        // The plan does not know such an instance, so it would stay, and keep the route or the data from the successor.
+        bool JoinsPruned(Job job) => !state.Jobs.ContainsKey(job.Name) && deployment.Plan.Removals.Any(one => one.Unit == job.Service);
 
         bool ReplacesFile(Job job)
         {

@@ -54,7 +54,7 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             _recording.Set(place, [.. others, new(machine, unit, DataStanding.Older, DataRole.Owner, now)]);
         }
 
-        return null;
+        return DataChoiceEffects.WhyRefused(After);
     }
 
     /// <param name="name">A unit, or the key of a place.</param>

@@ -40,7 +40,7 @@ internal static class Renames
 
             if (WhyAmbiguous(old, complete, renames) is { } doubt)
             {
-                return ([], $"{doubt}: rename one service at a time, and add others in a later deployment");
+                return ([], doubt);
             }
 
             // Instances may name the same data. Each then keeps its instance name if it can.
@@ -146,11 +146,14 @@ internal static class Renames
     {
         if (Array.Find(heirs, job => job.Service != heirs[0].Service) is { } second)
         {
-            return $"{heirs[0].Name} and {second.Name} both name the data of {old.Name}, whose file is gone";
+            return $"{heirs[0].Name} and {second.Name} both name the data of {old.Name}, whose file is gone: "
+                + "rename one service at a time, and add others in a later deployment";
         }
 
         var taken = heirs.Select(job => found.GetValueOrDefault(job.Name)).OfType<Rename>();
-        return taken.FirstOrDefault(rename => rename.Old.Service != old.Service) is { } other ? $"{other} and of {old.Name}" : null;
+        return taken.FirstOrDefault(rename => rename.Old.Service != old.Service) is { } other
+            ? $"{other} and of {old.Name}: only one can hand its data over, so first destroy {other.Old.Name} or {old.Name}"
+            : null;
     }
 
     private static bool IsService(Job job) => job is { IsGlobal: false, Requirements.IsOneTime: false };

@@ -131,7 +131,7 @@ internal sealed class DataStages(DataRun run, ClusterState state)
         }
 
         var reachable = Jobs.Where(job => state.HasAgent(job.TargetMachine ?? ""));
-        string? busy = reachable.Select(job => Readiness.WhyBusy(state, new(job.Name))).FirstOrDefault(reason => reason is not null);
+        string? busy = reachable.Select(job => RunningJobs.WhyBusy(state, new(job.Name))).FirstOrDefault(reason => reason is not null);
         return busy is null ? _success : new DataVerdict.Wait(busy, _longWait);
     }
 

@@ -32,7 +32,7 @@ internal sealed class MovePlanner(ClusterState state)
     }).FirstOrDefault(reason => reason is not null);
 
     public string? WhyBusy(ImmutableArray<Job> group) =>
-        group.Select(job => Readiness.WhyBusy(state, new(job.Name))).FirstOrDefault(reason => reason is not null);
+        group.Select(job => RunningJobs.WhyBusy(state, new(job.Name))).FirstOrDefault(reason => reason is not null);
 
     /// <summary>Returns the best of the suitable machines that take all units of the group and lose none of their own.</summary>
     public MachineState? Choose(ImmutableArray<Job> group, Func<MachineState, bool> isSuitable)

@@ -74,7 +74,7 @@ public sealed class ReadinessTests
         _cluster.Run(trigger, "[Unit]\nDescription=trigger\n");
         _cluster.Set(_cluster.Run("x", Text("v", settings: settings)) with { TargetState = TargetState.Loaded });
 
-        Assert.Equal(isBusy, Readiness.WhyBusy(_cluster.State, new("x.service")) is not null);
+        Assert.Equal(isBusy, RunningJobs.WhyBusy(_cluster.State, new("x.service")) is not null);
     }
 
     [Theory]
@@ -85,7 +85,7 @@ public sealed class ReadinessTests
         _cluster.Set(_cluster.Run("x.timer", Daily) with { Runs = new(new UnitRun("m1", default, firing)) });
         var service = _cluster.Run("x", Text("v"));
 
-        Assert.Equal(isBusy, Readiness.WhyBusy(_cluster.State, new(service.Name)) is not null);
+        Assert.Equal(isBusy, RunningJobs.WhyBusy(_cluster.State, new(service.Name)) is not null);
         Assert.Null(RestartStages.WhyNot(service, "m1", _cluster.State, new(_cluster.State), maxUnavailable: 1));
     }
 
@@ -95,7 +95,7 @@ public sealed class ReadinessTests
         _cluster.Set(_cluster.Run("x", Text("v")) with { TargetState = TargetState.Loaded });
         _cluster.AddDeployment(OperationPhase.Restoring, new DeployStep("x.timer", "new", [], TargetState.Launched, RunsOnce: false));
 
-        Assert.NotNull(Readiness.WhyBusy(_cluster.State, new("x.service")));
+        Assert.NotNull(RunningJobs.WhyBusy(_cluster.State, new("x.service")));
     }
 
     [Theory]

@@ -1,16 +1,14 @@
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
-using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>What the choice of a copy means for jobs and followers. Each method gets the cluster with the changed records.</summary>
 internal static class DataChoiceEffects
 {
     public static string? WhyRefused(ClusterState state)
     {
-        string? busy = FindLeaving(state).Select(unit => Readiness.WhyBusy(state, new(unit))).FirstOrDefault(reason => reason is not null);
+        string? busy = FindLeaving(state).Select(unit => RunningJobs.WhyBusy(state, new(unit))).FirstOrDefault(reason => reason is not null);
         return busy is null ? FindLeftBehind(state) : $"{busy}: wait for it, or stop it";
     }
 

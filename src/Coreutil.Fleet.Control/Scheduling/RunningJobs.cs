@@ -1,13 +1,21 @@
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>Recognises work that ends by itself: a job, a oneshot command, and the service of a timer with any <c>Type=</c>.</summary>
 internal static class RunningJobs
 {
+    /// <summary>
+    /// Returns a reason if the instance is a command that is running now, such as a backup. It must end before it is stopped.
+    /// </summary>
+    public static string? WhyBusy(ClusterState state, Instance instance)
+    {
+        bool isRunning = state.Jobs.TryGetValue(instance.Unit, out var job) && RunningJobs.IsRunning(state, job, instance.Machine);
+        return isRunning ? $"{instance.Unit} has not finished its command" : null;
+    }
+
     /// <param name="machineId">Selects one machine of a global unit.</param>
     public static bool IsRunning(ClusterState state, Job job, string? machineId)
     {
