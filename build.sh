@@ -92,6 +92,8 @@ Long tests:
       restart or kill fleetd 200 times beside a busy Docker, and check that a healthy container is never withdrawn (needs root)
   soak --target alerts
       cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 15 minutes)
+  soak --target visitors
+      break sites in each way beside their visitors, exhaust a node's memory, and release a Vite build ten times (needs root)
   soak --target repetitions
       run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
   kubernetes
@@ -302,7 +304,12 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 COREUTIL_BACKUP_ROUNDS=${rounds:-20} run_long '*.FunctionalTests.Backups.*' ;;
-    *) fail "soak has no target '$target'; targets: alerts backups crashes growth memory repetitions restarts" ;;
+    visitors)
+      [ "$(id -u)" = 0 ] || fail "soak --target visitors needs root, because it limits the memory of a node"
+      provide_system_peers
+      launcher=(with_peers)
+      COREUTIL_SOAK=1 run_long '*.Routes.OutageTests' '*.PlannedStopTests' '*.HostTroubleTests' ;;
+    *) fail "soak has no target '$target'; targets: alerts backups crashes growth memory repetitions restarts visitors" ;;
   esac
 }
 

@@ -21,6 +21,7 @@ crashes        soak
 restarts       soak --target restarts
 growth         soak --target growth --rounds 1000
 alerts         soak --target alerts
+visitors       soak --target visitors
 kubernetes     kubernetes
 client         client
 debian13       debian13

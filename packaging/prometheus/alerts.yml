@@ -85,17 +85,9 @@ groups:
         annotations:
           summary: "{{ $labels.unit }} should run, but does not or is not healthy. See 'fleetctl status'."
 
-      # increase() extrapolates three restarts to more, so the second part counts exactly, unless the counter has begun anew.
+      # Only fleetd knows which restarts have followed a failure.
       - alert: FleetUnitRestartsOften
-        expr: |
-          max by (job, unit) (
-            increase(fleet_unit_restarts_total[15m]) > 3
-            and (
-              fleet_unit_restarts_total - min_over_time(fleet_unit_restarts_total[15m]) > 3
-              or resets(fleet_unit_restarts_total[15m]) > 0
-            )
-          )
-          and on (job, unit) fleet_unit_wanted
+        expr: max by (job, unit) (label_replace(fleet_alert{name="FleetUnitRestartsOften"}, "unit", "$1", "subject", "(.*)"))
         labels:
           severity: warning
         annotations:
@@ -180,8 +172,11 @@ groups:
           summary: "{{ $labels.host }} gets no new certificate. See 'fleetctl status'."
           description: '{{ with printf "fleet_certificate_error{host=%q}" $labels.host | query }}{{ . | first | label "error" }}{{ end }}'
 
+      # fleetd knows the lifetime, so a new certificate for six days does not fire.
       - alert: CertificateExpires
-        expr: (max by (job, host) (fleet_certificate_expiry_timestamp_seconds) > 0) - time() < 7 * 86400
+        expr: |
+          (max by (job, host) (fleet_certificate_expiry_timestamp_seconds) > 0) - time() < 7 * 86400
+          and on (job, host) label_replace(fleet_alert{name="CertificateExpires"}, "host", "$1", "subject", "(.*)")
         labels:
           severity: critical
         annotations:
@@ -200,7 +195,63 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The route {{ $labels.subject }} returns mostly 5xx. See 'fleetctl alerts'."
+          summary: "The route {{ $labels.subject }} fails its visitors. See 'fleetctl alerts'."
+
+      - alert: IngressIsDown
+        expr: max by (job, subject) (fleet_alert{name="IngressIsDown"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "The ingress of the machine {{ $labels.subject }} does not serve. See 'fleetctl alerts'."
+
+      - alert: InstanceUnreachable
+        expr: max by (job, subject) (fleet_alert{name="InstanceUnreachable"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "An ingress cannot reach {{ $labels.subject }}. See 'fleetctl alerts'."
+
+      - alert: CertificateMissing
+        expr: max by (job, subject) (fleet_alert{name="CertificateMissing"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "Nothing provides a certificate for {{ $labels.subject }}. See 'fleetctl alerts'."
+
+      - alert: ConnectIsBlocked
+        expr: max by (job, subject) (fleet_alert{name="ConnectIsBlocked"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "The firewall of the machine {{ $labels.subject }} keeps a container from its Connect=. See 'fleetctl alerts'."
+
+      - alert: FleetUnitUnhealthy
+        expr: max by (job, subject) (fleet_alert{name="FleetUnitUnhealthy"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.subject }} fails its check. See 'fleetctl alerts'."
+
+      - alert: FleetUnitHasWarning
+        expr: max by (job, subject) (fleet_alert{name="FleetUnitHasWarning"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.subject }} needs attention. See 'fleetctl alerts'."
+
+      - alert: FleetTimerOverdue
+        expr: max by (job, subject) (fleet_alert{name="FleetTimerOverdue"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.subject }} misses its firings. See 'fleetctl alerts'."
+
+      - alert: OutOfMemory
+        expr: max by (job, subject) (fleet_alert{name="OutOfMemory"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "The machine {{ $labels.subject }} has killed processes for lack of memory. See 'fleetctl alerts'."
 
       - alert: DiskAlmostFull
         expr: max by (job, subject) (fleet_alert{name="DiskAlmostFull"})

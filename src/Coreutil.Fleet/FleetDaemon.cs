@@ -160,7 +160,7 @@ public sealed class FleetDaemon : IAsyncDisposable
         await _metrics.CloseAsync();
 
         // A host that shuts down stops its units anyway. They may start elsewhere as soon as they have stopped.
-        bool isStaying = _config.LeaveRunning && !await _manager.IsHostStoppingAsync(CancellationToken.None);
+        bool isStaying = !await _manager.IsHostStoppingAsync(CancellationToken.None) && _config.LeaveRunning;
 
         // After an internal error, the service manager starts fleetd again. Until then the units must continue.
         var server = await _server.Task;

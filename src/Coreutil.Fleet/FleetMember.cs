@@ -1,3 +1,4 @@
+using Coreutil.Core.Linux;
 using Coreutil.Core.ServiceManager;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
@@ -100,6 +101,8 @@ internal sealed class FleetMember
     private readonly HttpChecks _checks;
     private readonly FencePromise? _promise;
     private readonly PortFilter? _filter;
+    private readonly ConnectProbes? _probes;
+    private readonly MemoryWatch? _memory;
     private readonly DataKeeper? _dataKeeper;
     private readonly EngineLoop _engine;
     private readonly TaskCompletionSource _registered = Waiting.NewSignal();
@@ -158,7 +161,10 @@ internal sealed class FleetMember
         ground.Space.Add(Path.GetFullPath(config.FetchDirectory), _ => Task.FromResult(cache.ListSpare()));
         if (ground.HasProxies)
         {
-            Proxies = new(config, ground.Manager, secrets, NewView, Presence.OnChanged, _time, _log);
+            Proxies = new(config, _id, ground.Manager, secrets, NewView, Presence.OnChanged, _time, _log);
+            var workloads = new Workloads(ground.Manager, Units, ground.Containers);
+            _probes = new(Units, workloads, Presence.OnChanged, _time);
+            _memory = new(Units, workloads, new(workloads, _id, _time), Presence.OnChanged, _time);
         }
 
         if (ground is { Engine: { } containerEngine, Uploads: { } uploads })
@@ -175,7 +181,10 @@ internal sealed class FleetMember
             Fetch = ground.Fetch,
             Ports = Proxies?.Ports,
             Images = Images,
-            ReadHost = () => new(_id, UnitPorts.FindPublishable(Presence.PublicIp), HasSystemd: ground.Manager is SystemdUnitManager),
+            ReadHost = () => new(_id, UnitPorts.FindPublishable(Presence.PublicIp), HasSystemd: ground.Manager is SystemdUnitManager)
+            {
+                OomScore = OomScore.Raised,
+            },
         };
         _dataKeeper = CreateDataKeeper(ground, secretsDirectory, cache.ReadSecret);
         var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time)
@@ -202,7 +211,7 @@ internal sealed class FleetMember
         var userStops = new UserStops(ground.Manager, Units, Path.Combine(config.StateDirectory, "stopped"));
         if (ground.Roster is { } roster)
         {
-            var filtered = new FilteredUnits(ground.Manager, Units, ground.Containers.FindKnown);
+            var filtered = new FilteredUnits(ground.Manager, Units, ground.Containers.FindKnown) { Containers = ground.Containers };
             _filter = new(config, roster, filtered, new Nft(), _time, _log) { OnChanged = Presence.OnChanged };
         }
 
@@ -216,7 +225,15 @@ internal sealed class FleetMember
         MachineState Describe()
         {
             var machine = readMachine();
-            machine = machine with { Vitals = machine.Vitals with { FailingRoutes = Proxies?.Traffic.Failing ?? [] } };
+            var failing = Proxies?.Traffic.Failing ?? [];
+            var vitals = machine.Vitals with
+            {
+                FailingRoutes = [.. failing.Select(route => route.Address)],
+                FailedVisits = failing,
+                BlockedConnections = _probes?.Blocked ?? [],
+                Kills = _memory?.Kills,
+            };
+            machine = machine with { Vitals = vitals };
             return machine with { Ingress = Proxies?.IngressState, DataOf = data.Names, PortFilter = _filter?.State ?? machine.PortFilter };
         }
 
@@ -260,7 +277,7 @@ internal sealed class FleetMember
         Agent.GuardAsync(cancel),
         _checks.RunAsync(cancel),
         .. Proxies?.Run(cancel) ?? [],
-        .. _filter is null ? [] : (Task[])[_filter.RunAsync(cancel)],
+        .. new[] { _filter?.RunAsync(cancel), _probes?.RunAsync(cancel), _memory?.RunAsync(cancel) }.OfType<Task>(),
         .. Images is null ? [] : (Task[])[new EngineCare(Images, _id, _time, _log).RunAsync(cancel)],
         RunRegisteredAsync(Agent.RunAsync, cancel),
         RunRegisteredAsync(_publisher.RunAsync, cancel),

@@ -75,6 +75,7 @@ public sealed class ProxyServer : IAsyncDisposable
             server._listeners.CloseUnused();
         }
 
+        await (server._ingress?.StartAsync() ?? Task.CompletedTask);
         await server.DrainAsync(hasSuccessor: await server.ServeAsync(control, cancel), cancel);
     }
 
@@ -151,6 +152,7 @@ public sealed class ProxyServer : IAsyncDisposable
         var status = new ProxyStatus(_options.Name, Environment.ProcessId, errors, request.WithMetrics ? _ingress?.WriteMetrics() : null)
         {
             Drained = _backends.Drained,
+            Settled = _backends.Settled,
             Totals = request.WithTotals && _ingress is not null ? _ingress.ReadTotals() : [],
             Unreachable = _backends.Unreachable,
         };

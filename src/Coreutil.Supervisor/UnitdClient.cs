@@ -100,6 +100,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
             row => new UnitState(row.LoadState, row.ActiveState, row.SubState).WithJob(row.Job) with
             {
                 Restarts = row.Restarts,
+                IsRestartClean = row.IsRestartClean,
                 LastStart = row.LastStart ?? waited[row.Name].FirstOrDefault(StartResult.Pending),
             },
             StringComparer.Ordinal);

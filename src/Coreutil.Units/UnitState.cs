@@ -50,6 +50,9 @@ public readonly record struct UnitState(string LoadState, string ActiveState, st
     /// <summary>How often the manager restarted the unit automatically since its last requested start.</summary>
     public int Restarts { get; init; }
 
+    /// <summary>The last of those restarts has followed a run that ended with success.</summary>
+    public bool IsRestartClean { get; init; }
+
     /// <summary>Tells an inactive unit that has run from one that never did. The three states are the same for both.</summary>
     public StartResult LastStart { get; init; }
 

@@ -7,6 +7,7 @@ using Coreutil.Core.Net;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 
@@ -82,6 +83,21 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         }
     }
 
+    /// <summary>fleetd tries <c>Connect=</c> from each container. Before the first one, only ufw's rules can tell.</summary>
+    internal static IEnumerable<CheckResult> OfFirewall(MachineState own, HostFirewall firewall)
+    {
+        foreach (var (unit, text) in own.Vitals.BlockedConnections)
+        {
+            yield return new("firewall", Level.Critical, $"{unit} {text}");
+        }
+
+        if (own is { Vitals.BlockedConnections: [], ContainerEngine: { } engine } && firewall.LacksUfwRule)
+        {
+            string advice = firewall.Advise(engine == ContainerEngine.Docker ? "docker0" : "podman0");
+            yield return new("firewall", Level.Warning, $"ufw has no rule for the Connect= of containers: {advice}") { IsAdvice = true };
+        }
+    }
+
     internal static async Task<CheckResult> TryPortsAsync(Host other, bool hasMember, CancellationToken cancel) =>
         CheckRules.OfPortsThere(other.Address, await HostProbe.FindClosedAsync(other, hasMember, cancel));
 
@@ -135,6 +151,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         [
             OfStanding(facts, store.Own),
             .. OfRestic(facts.Registry),
+            .. running.TryGetValue(store.Own.Id, out var own) ? OfFirewall(own, new()) : [],
             .. running.GetValueOrDefault(store.Own.Id)?.Ingress is { } ingress ? [CheckRules.OfIngress(ingress.Error)] : (CheckResult[])[],
             .. PortRules.Check(facts, [store.Own.Address, .. LocalAddress.All().Select(address => $"{address}")], place.Applet),
             .. versions.Select(same => CheckRules.OfVersion(same.Count() == 1 ? same.First() : $"{same.Count()} machines", same.Key)),

@@ -56,11 +56,11 @@ internal static class PortRules
         return [.. results.DefaultIfEmpty(new(Name, Level.Ok, $"{setting}")), .. FindGaps(facts).Select(Advise)];
     }
 
-    /// <summary>Returns a warning for each service whose port the filter closes only after its start.</summary>
+    /// <summary>Returns a warning for each service whose port the filter closes only after its start, or not at all.</summary>
     public static IEnumerable<string> FindGaps(ClusterFacts facts)
     {
         var loaded = facts.Registry.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive);
-        return loaded.Select(UnitPort.FindGap).OfType<string>().Distinct();
+        return loaded.Select(job => UnitPort.FindGap(job) ?? UnitPort.FindPublished(job)).OfType<string>().Distinct();
     }
 
     public static string? FindDelay(ListedMachine machine, PrivatePorts setting) => machine.Running?.PortFilter?.Applied == setting.Mark

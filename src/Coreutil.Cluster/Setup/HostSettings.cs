@@ -107,12 +107,12 @@ internal sealed record HostSettings(string StoreVariables, string FleetVariables
         return [.. differing.Select(setting => setting.Key).Except(applied)];
     }
 
-    /// <summary>Returns a warning about the ACME contact that fleetd will have with these flags, or null.</summary>
-    public string? FindRefusedContact(IReadOnlyDictionary<string, string> flags)
+    /// <summary>Returns a warning about the ingress that fleetd will have with these flags, or null.</summary>
+    public string? FindIngressMistake(IReadOnlyDictionary<string, string> flags)
     {
         try
         {
-            return FleetConfigReader.Read(FleetFile, FleetConfig.DefaultFile, Find, flags).Ingress.FindRefusedContact();
+            return FleetConfigReader.Read(FleetFile, FleetConfig.DefaultFile, Find, flags).Ingress.FindMistake();
         }
         catch (FleetStartException invalid)
         {

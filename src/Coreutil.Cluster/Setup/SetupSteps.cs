@@ -161,7 +161,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             report($"warning: {unused}");
         }
 
-        if (settings.FindRefusedContact(choices.Ingress) is { } refused)
+        if (settings.FindIngressMistake(choices.Ingress) is { } refused)
         {
             report($"warning: {refused}");
         }

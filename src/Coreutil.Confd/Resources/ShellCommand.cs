@@ -25,6 +25,7 @@ internal static class ShellCommand
         string command, ImmutableDictionary<string, string> environment, TimeSpan? timeout, TimeProvider time, CancellationToken cancel)
     {
         var (pid, pipe) = Spawn(command, environment);
+        OomScore.Release(pid);
         using var output = new CapturedOutput(pipe);
         using var enough = new CancellationTokenSource();
         var reading = output.ReadAsync(enough.Token);

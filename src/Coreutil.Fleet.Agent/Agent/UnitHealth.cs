@@ -26,6 +26,9 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     private readonly ConcurrentDictionary<string, bool> _isDown = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, UnitEndpoint> _endpoints = new(StringComparer.Ordinal);
 
+    // The units that had clients from the proxies in their last state. Only such a unit can go on serving in its stop.
+    private readonly ConcurrentDictionary<string, bool> _isServing = new(StringComparer.Ordinal);
+
     // The units that this process has seen down, or has checked. Any other one runs since the time of an earlier fleetd.
     private readonly HashSet<string> _familiar = new(StringComparer.Ordinal);
     private readonly long _begun = time.GetTimestamp();
@@ -123,8 +126,18 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         }
     }
 
+    /// <summary>Begins a stop, but the units take new requests until <see cref="RetireAsync"/>, which must follow at once.</summary>
+    public IDisposable Linger(KeyValuePair<string, LocalUnit>[] units)
+    {
+        CountStops(units, +1, isLingering: true);
+        return new Retirement(this, units);
+    }
+
     /// <summary>Returns null unless the unit has <c>Port=</c>, and runs or is stopping.</summary>
     public UnitEndpoint? FindEndpoint(string name) => _endpoints.GetValueOrDefault(name);
+
+    /// <summary>True if the proxies send new clients to the unit.</summary>
+    public bool IsServing(string name) => _isServing.GetValueOrDefault(name);
 
     /// <summary>Adds to the state of a unit with <c>Port=</c> what proxies must know.</summary>
     public PublishedState WithEndpoint(LocalUnit unit, PublishedState state, HealthVerdict verdict)
@@ -134,14 +147,21 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             return state;
         }
 
-        if (state.State.Activity.IsUp() && state.Trouble is null)
+        bool isUp = state.State.Activity.IsUp();
+        bool isLingering = isUp && _stopping.GetValueOrDefault(state.UnitName) is { IsLingering: true } && IsServing(state.UnitName);
+        _isServing[state.UnitName] = isLingering || verdict.Withdrawal == WithdrawalReason.Busy || (isUp && state.Trouble is null);
+        if (isUp && state.Trouble is null)
         {
             return state with { Endpoint = endpoint, CheckWarning = verdict.Warning };
         }
 
-        return verdict.Withdrawal is { } reason
-            ? state with { Withdrawal = new(endpoint, reason, unit.Service.Delay) { PassesLate = verdict.PassesLate } }
-            : state;
+        if (verdict.Withdrawal is not { } reason)
+        {
+            return state;
+        }
+
+        var withdrawal = new Withdrawal(endpoint, reason, unit.Service.Delay) { PassesLate = verdict.PassesLate };
+        return state with { Withdrawal = withdrawal with { IsLingering = isLingering } };
     }
 
     /// <summary>Ends the check and removes the key of a unit that is no longer on this machine.</summary>
@@ -152,6 +172,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         _stopping.TryRemove(name, out _);
         _last.TryRemove(name, out _);
         _isDown.TryRemove(name, out _);
+        _isServing.TryRemove(name, out _);
         _familiar.Remove(name);
         _endpoints.TryRemove(name, out _);
         await announcements.RemoveAsync(name, key: null, cancel);
@@ -188,15 +209,15 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         return !(isOver && _stopping.TryRemove(KeyValuePair.Create(name, stop)));
     }
 
-    private void CountStops(KeyValuePair<string, LocalUnit>[] units, int change)
+    private void CountStops(KeyValuePair<string, LocalUnit>[] units, int change, bool isLingering = false)
     {
         foreach (var (name, unit) in units.Where(unit => unit.Value.Service is not { Check: null, Key: null }))
         {
             checks.Forget(name);
             _stopping.AddOrUpdate(
                 name,
-                _ => new(unit.Hash, Math.Max(0, change), time.GetTimestamp()),
-                (_, stops) => new(unit.Hash, Math.Max(0, stops.Open + change), time.GetTimestamp()));
+                _ => new(unit.Hash, Math.Max(0, change), time.GetTimestamp(), isLingering),
+                (_, stops) => new(unit.Hash, Math.Max(0, stops.Open + change), time.GetTimestamp(), isLingering));
         }
     }
 
@@ -276,7 +297,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     /// <param name="Hash">The file of the unit.</param>
     /// <param name="Open">The number of stops that the unit manager has not accepted yet.</param>
     /// <param name="ChangedAt">The time when that number changed.</param>
-    private sealed record Stops(string Hash, int Open, long ChangedAt);
+    private sealed record Stops(string Hash, int Open, long ChangedAt, bool IsLingering);
 
     private sealed class Retirement(UnitHealth health, KeyValuePair<string, LocalUnit>[] units) : IDisposable
     {

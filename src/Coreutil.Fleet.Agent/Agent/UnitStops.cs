@@ -168,8 +168,16 @@ public sealed class UnitStops(
             states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
     }
 
-    private Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] group, bool isUrgent, CancellationToken cancel) =>
-        health.RetireAsync(group, isUrgent ? Task.CompletedTask : drains.WaitAsync(group, cancel), cancel);
+    private async Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] group, bool isUrgent, CancellationToken cancel)
+    {
+        if (isUrgent)
+        {
+            return await health.RetireAsync(group, Task.CompletedTask, cancel);
+        }
+
+        await drains.LingerAsync(group, cancel);
+        return await health.RetireAsync(group, drains.WaitAsync(group, cancel), cancel);
+    }
 
     private async Task FenceUnitsAsync(string[] names, TaskFailures failures, CancellationToken cancel)
     {

@@ -2,16 +2,23 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Firewall;
 
-/// <summary>The units whose ports are closed: each from before its load until after its unload.</summary>
+/// <summary>The units whose ports are closed: each from before its load until after its unload and its container's end.</summary>
 public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<ContainerReference, Container?> findContainer)
 {
     private readonly Lock _lock = new();
     private ImmutableSortedDictionary<string, LocalUnit> _units = local.Current;
     private volatile bool _isComplete;
+
+    // The unloaded units with their own container commands. Such a container outlives its unit if it ignores SIGTERM.
+    private ImmutableDictionary<string, LocalUnit> _unloaded = [];
+
+    /// <summary>Null: no container outlives its unit.</summary>
+    public MachineContainers? Containers { get; init; }
 
     public void Add(string name, LocalUnit unit)
     {
@@ -25,6 +32,7 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
     {
         lock (_lock)
         {
+            _unloaded = _unloaded.SetItems(_units.Where(unit => HasOwnCommands(unit.Value) && !units.ContainsKey(unit.Key)));
             (_units, _isComplete) = (units, true);
         }
     }
@@ -32,6 +40,7 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
     /// <summary>The agent of a new fleetd names no units while the store does not answer, so the unit manager is asked for them.</summary>
     public async Task<ImmutableSortedDictionary<string, LocalUnit>> ReadAsync(CancellationToken cancel)
     {
+        await ForgetEndedAsync(cancel);
         var texts = _isComplete ? null : await manager.ReadLoadedUnitsAsync(cancel);
         lock (_lock)
         {
@@ -41,7 +50,7 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
             }
 
             _isComplete = true;
-            return _units;
+            return _units.SetItems(_unloaded.Where(unit => !_units.ContainsKey(unit.Key)));
         }
     }
 
@@ -61,5 +70,36 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
         }
 
         return seen;
+    }
+
+    private static bool HasOwnCommands(LocalUnit unit) =>
+        unit is { Service.EndpointPort: not null, Application.Container: null, Container: not null };
+
+    private async Task ForgetEndedAsync(CancellationToken cancel)
+    {
+        foreach (var (name, unit) in _unloaded)
+        {
+            bool isTakenOver = _units.Values.Any(other => other.Container == unit.Container);
+            if (isTakenOver || await HasEndedAsync(unit.Container!, cancel))
+            {
+                lock (_lock)
+                {
+                    _unloaded = _unloaded.Remove(name);
+                }
+            }
+        }
+    }
+
+    private async Task<bool> HasEndedAsync(ContainerReference container, CancellationToken cancel)
+    {
+        try
+        {
+            return Containers is null || await Containers.FindRunningAsync(container, cancel) is null;
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            // A silent engine proves nothing.
+            return false;
+        }
     }
 }

@@ -14,7 +14,11 @@ namespace Coreutil.Fleet.Supplies;
 public sealed record ContainerVariables(string[] OfClient, string[] InFile, string? File);
 
 /// <param name="Address">Where <c>Port=</c> is published, with brackets for IPv6. Null: on all addresses.</param>
-public sealed record ContainerHost(string MachineId, string? Address, bool HasSystemd);
+public sealed record ContainerHost(string MachineId, string? Address, bool HasSystemd)
+{
+    /// <inheritdoc cref="Core.Linux.OomScore.Raised"/>
+    public int? OomScore { get; init; }
+}
 
 /// <summary>What one machine gives to the container of a unit.</summary>
 /// <param name="SecretFiles">The path of each secret on the machine, and in the container.</param>
@@ -310,6 +314,12 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
         if (StaysInUnit)
         {
             flags.Add(new("--cgroups", "split"));
+        }
+
+        // Podman's container inherits the score of its unit.
+        if (IsDocker && supplies.Host.OomScore is { } score && file.Value("Service", "OOMScoreAdjust") is null)
+        {
+            flags.Add(new("--oom-score-adj", $"{score}"));
         }
 
         flags.AddRange(LogFlags());

@@ -31,6 +31,7 @@ public static class AdmissionRules
         (new MissingSecretRule(), ErrorCode.SecretMissing),
         (new LostPasswordRule(), ErrorCode.PasswordLost),
         (new ProtectedPrefixRule(), ErrorCode.PasswordLost),
+        (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),
         (new ContainerNameRule(), ErrorCode.AddressInUse),
         (new SurgeRule(), ErrorCode.AddressInUse),

@@ -17,5 +17,14 @@ public sealed record AlertFacts(
     public IEnumerable<Fault> Keep(AlertKind kind) =>
         Known.Where(alert => alert.Name == kind.Name).Select(alert => new Fault(alert, TimeSpan.FromSeconds(kind.DelaySeconds)));
 
+    /// <summary>The units that an operation is stopping or starting, or will.</summary>
+    public IReadOnlySet<string> Changing => field ??= (HashSet<string>)
+    [
+        .. Snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps).Select(step => step.Unit),
+        .. Snapshot.Restarts.Values.Where(restart => restart.IsUnderWay).SelectMany(one => one.Units.Add(one.Unit)),
+        .. Snapshot.Move?.Units ?? [],
+        .. Snapshot.Backups.Values.SelectMany(record => record.Run is { StopsUnits: true } run ? run.Units : []),
+    ];
+
     public string NameOf(string machineId) => Snapshot.HostOf(machineId).Name is { Length: > 0 } name ? name : machineId;
 }

@@ -5,17 +5,28 @@ using Coreutil.Fleet.Registry.Records;
 namespace Coreutil.Fleet.Alerts;
 
 /// <summary>Something that is wrong at this moment. It becomes an alert when it has lasted for the delay.</summary>
-public sealed record Fault(Alert Alert, TimeSpan Delay);
+public sealed record Fault(Alert Alert, TimeSpan Delay)
+{
+    /// <summary>The delay also passes if the fault comes and goes, and is there for more than a third of the time.</summary>
+    public bool AddsUp { get; init; }
+}
 
 /// <summary>The names and delays of the alerts. Each has a rule of the same name in packaging/prometheus/alerts.yml.</summary>
-public sealed record AlertKind(string Name, int DelaySeconds)
+public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = false)
 {
-    public static readonly AlertKind RouteDown = new("RouteIsDown", 20);
-    public static readonly AlertKind RouteFails = new("RouteFails", 30);
+    public static readonly AlertKind RouteDown = new("RouteIsDown", 20, AddsUp: true);
+    public static readonly AlertKind RouteFails = new("RouteFails", 30, AddsUp: true);
+    public static readonly AlertKind IngressDown = new("IngressIsDown", 30, AddsUp: true);
+    public static readonly AlertKind InstanceUnreachable = new("InstanceUnreachable", 60);
+    public static readonly AlertKind CertificateMissing = new("CertificateMissing", 60);
     public static readonly AlertKind CertificateFails = new("CertificateFails", 1800);
     public static readonly AlertKind CertificateExpires = new("CertificateExpires", 0);
     public static readonly AlertKind UnitFailed = new("FleetUnitFailed", 60);
     public static readonly AlertKind UnitNotRunning = new("FleetUnitNotRunning", 600);
+    public static readonly AlertKind UnitUnhealthy = new("FleetUnitUnhealthy", 60, AddsUp: true);
+    public static readonly AlertKind UnitHasWarning = new("FleetUnitHasWarning", 600);
+    public static readonly AlertKind ConnectBlocked = new("ConnectIsBlocked", 30);
+    public static readonly AlertKind TimerOverdue = new("FleetTimerOverdue", 0);
     public static readonly AlertKind UnitRestartsOften = new("FleetUnitRestartsOften", 0);
     public static readonly AlertKind UnitWaitsForData = new("FleetUnitWaitsForData", 60);
     public static readonly AlertKind UnitAwayFromData = new("FleetUnitAwayFromData", 20);
@@ -26,6 +37,7 @@ public sealed record AlertKind(string Name, int DelaySeconds)
     public static readonly AlertKind OperationHalted = new("FleetOperationHalted", 60);
     public static readonly AlertKind MachineLost = new("FleetMachineLost", 300);
     public static readonly AlertKind DiskAlmostFull = new("DiskAlmostFull", 20);
+    public static readonly AlertKind OutOfMemory = new("OutOfMemory", 0);
     public static readonly AlertKind DaemonDown = new("DaemonDown", 180);
     public static readonly AlertKind ConfdFails = new("ConfdFails", 300);
     public static readonly AlertKind BackupIsOld = new("BackupIsOld", 3600);
@@ -39,7 +51,8 @@ public sealed record AlertKind(string Name, int DelaySeconds)
     private const int LongestText = 400;
 
     /// <summary>True for the alerts that visitors notice. They come first everywhere.</summary>
-    public static bool IsUrgent(Alert alert) => alert.Name == RouteDown.Name || alert.Name == RouteFails.Name;
+    public static bool IsUrgent(Alert alert) => alert.Name == RouteDown.Name || alert.Name == RouteFails.Name
+        || alert.Name == IngressDown.Name;
 
     /// <summary>Returns one line of limited length, because units and workers choose parts of the texts.</summary>
     public static string Shorten(string text, int length = LongestText)
@@ -53,6 +66,6 @@ public sealed record AlertKind(string Name, int DelaySeconds)
     public Fault Of(string subject, string cause, string next)
     {
         string command = ShellWord.Join(next.Split(' '));
-        return new(new(Name, Shorten(subject), Shorten(cause), Shorten(command)), TimeSpan.FromSeconds(DelaySeconds));
+        return new(new(Name, Shorten(subject), Shorten(cause), Shorten(command)), TimeSpan.FromSeconds(DelaySeconds)) { AddsUp = AddsUp };
     }
 }

@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Alerts;
@@ -17,10 +19,36 @@ public sealed record AlertMessage(byte[] Body, FiredAlert[] Entries)
     /// <summary>At this length of each part, one entry fits even if JSON needs twelve bytes for each character.</summary>
     private const int SafeLength = 50;
 
+    private static readonly string[] _workflowDomains = [".logic.azure.com", ".api.powerplatform.com"];
     private static readonly JsonWriterOptions _options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <param name="sender">The name of this machine, by which a reader tells clusters apart.</param>
     public static AlertMessage Test(string sender) => new(Write(sender, ["TEST: this cluster's alerts will arrive here"], []), []);
+
+    /// <summary>Returns the body in the form that the receiver at this URL needs. An unknown one gets it as it is.</summary>
+    public byte[] BodyFor(Uri receiver)
+    {
+        var body = JsonNode.Parse(Body)!;
+        string text = (string)body["text"]!;
+        if (receiver.Host == "chat.googleapis.com")
+        {
+            // Google Chat refuses each field that it does not know.
+            return Encoding.UTF8.GetBytes(new JsonObject { ["text"] = text }.ToJsonString());
+        }
+
+        if (!_workflowDomains.Any(domain => receiver.Host.EndsWith(domain, StringComparison.Ordinal)))
+        {
+            return Body;
+        }
+
+        // Teams posts only a card, whose TextRun has no formatting. Other workflows on these hosts may read the usual fields.
+        var lines = text.Split('\n')[1..^1].Select(line =>
+            $$"""{"type":"RichTextBlock","spacing":"None","inlines":[{"type":"TextRun","text":"{{JsonEncodedText.Encode(line)}}"}]}""");
+        string card = $$"""{"type":"AdaptiveCard","version":"1.2","body":[{{string.Join(',', lines)}}]}""";
+        body["type"] = "message";
+        body["attachments"] = JsonNode.Parse($$"""[{"contentType":"application/vnd.microsoft.card.adaptive","content":{{card}} }]""");
+        return Encoding.UTF8.GetBytes(body.ToJsonString());
+    }
 
     /// <summary>Takes as many of the first entries as fit, and at least one.</summary>
     public static AlertMessage Of(string sender, FiredAlert[] due)

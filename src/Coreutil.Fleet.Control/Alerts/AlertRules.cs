@@ -19,6 +19,7 @@ public static class AlertRules
         IEnumerable<Fault> all =
         [
             .. RouteFaults.Find(facts),
+            .. IngressFaults.Find(facts),
             .. UnitFaults.Find(facts),
             .. BackupFaults.Find(facts),
             .. OperationFaults.Find(facts),

@@ -28,6 +28,7 @@ internal sealed class AlertTracker(AlertLedger stored)
         new(stored.Fired.DistinctBy(fired => fired.Alert.Key).Select(fired => KeyValuePair.Create(fired.Alert.Key, fired)));
 
     private readonly Dictionary<(string Name, string Subject), DateTimeOffset> _absentSince = [];
+    private readonly FlapMemory _flaps = new();
     private Alert[] _pending = stored.Pending;
     private AlertLedger _delivery = stored;
     private DateTimeOffset? _heldSince;
@@ -83,13 +84,13 @@ internal sealed class AlertTracker(AlertLedger stored)
                 continue;
             }
 
-            if (told.HasEnded)
+            if (told.HasEnded && current.HasEnded)
             {
                 _fired.Remove(key);
             }
             else
             {
-                _fired[key] = current with { Told = now };
+                _fired[key] = current with { Told = told.HasEnded ? null : now };
             }
         }
     }
@@ -107,7 +108,7 @@ internal sealed class AlertTracker(AlertLedger stored)
         List<Alert> pending = [];
         foreach (var (found, delay) in faults)
         {
-            var alert = found with { Since = known.GetValueOrDefault(found.Key)?.Since ?? now };
+            var alert = found with { Since = known.GetValueOrDefault(found.Key)?.Since ?? now - _flaps.CreditOf(found, now) };
             _absentSince.Remove(alert.Key);
             if (_fired.TryGetValue(alert.Key, out var fired) && !fired.HasEnded)
             {
@@ -115,7 +116,8 @@ internal sealed class AlertTracker(AlertLedger stored)
             }
             else if (now - alert.Since >= delay)
             {
-                _fired[alert.Key] = new(alert);
+                // A receiver that has not heard of the end has nothing new to learn.
+                _fired[alert.Key] = fired is not null && AlertKind.IsUrgent(alert) ? fired with { HasEnded = false } : new(alert);
             }
             else
             {
@@ -124,6 +126,7 @@ internal sealed class AlertTracker(AlertLedger stored)
         }
 
         _pending = [.. pending];
+        _flaps.OnPass(pending.IntersectBy(faults.Where(fault => fault.AddsUp).Select(fault => fault.Alert.Key), alert => alert.Key), now);
     }
 
     private void End(Fault[] faults, DateTimeOffset now)
@@ -136,6 +139,7 @@ internal sealed class AlertTracker(AlertLedger stored)
             {
                 _absentSince.Remove(key);
                 _fired[key] = fired with { HasEnded = true };
+                _flaps.OnEnded(fired.Alert, now);
             }
         }
     }
@@ -163,9 +167,13 @@ internal sealed class AlertTracker(AlertLedger stored)
     {
         // A reminder takes the other old alerts along, so that they share one message a day.
         var age = _fired.Values.Any(fired => now - fired.Told >= _reminder) ? _reminder / 2 : _reminder;
-        var due = _fired.Values.Where(fired => fired.HasEnded || fired.Told is null || now - fired.Told >= age);
+        var due =
+            _fired.Values.Where(fired => fired.Told is null || (fired.HasEnded ? !MayReturn(fired.Alert, now) : now - fired.Told >= age));
         return [.. due.OrderByDescending(IsUrgentNews).ThenBy(fired => fired.Told)];
     }
+
+    private bool MayReturn(Alert ended, DateTimeOffset now) =>
+        AlertKind.IsUrgent(ended) && (_flaps.Holds(ended, now) || _pending.Any(alert => alert.Key == ended.Key));
 
     /// <summary>A message waits for a route that is about to fire, because the next one could follow only a minute later.</summary>
     private bool IsHeldBack(FiredAlert[] due, DateTimeOffset now, bool isMachineSilent)

@@ -32,7 +32,8 @@ internal sealed class FaultSurvey(EtcdSurvey members, TimeProvider time)
 
         long begun = time.GetTimestamp();
         var overview = _health is null ? Survey.Of(snapshot) : Survey.Of(snapshot, _health);
-        _restarts.Add(overview.Units, time.GetUtcNow());
+        _restarts.Add(overview.Units, time.GetUtcNow(), row => snapshot.StatesOf(row.Name)
+            .Any(state => state.MachineId == row.Machine && state is { State.IsRestartClean: true, IsInCrashLoop: false }));
         var faults = AlertRules.Find(new(snapshot, overview, time.GetUtcNow(), _restarts, known) { Earlier = _last?.Snapshot });
 
         // A large or busy leader looks less often, so that its engine keeps the processor.

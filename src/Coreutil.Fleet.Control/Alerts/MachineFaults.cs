@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry.Records;
 
@@ -49,6 +51,18 @@ internal static class MachineFaults
         foreach (string file in vitals.FailingFiles)
         {
             yield return AlertKind.ConfdFails.Of(file, $"confd cannot update or reload {file} on {name}", "journalctl -u confd");
+        }
+
+        foreach (var (unit, text) in vitals.BlockedConnections)
+        {
+            yield return AlertKind.ConnectBlocked.Of(id, $"{unit} {text}", Hint.Line("why", unit));
+        }
+
+        if (vitals.Kills is var (count, largest, bytes))
+        {
+            string kills = $"the kernel of {name} has killed {count} {(count == 1 ? "process" : "processes")} for lack of memory";
+            string suspect = largest.Length == 0 ? "" : $"; the largest unit is {largest} with {Resources.Size(bytes)}";
+            yield return AlertKind.OutOfMemory.Of(id, kills + suspect, "fleetctl top");
         }
 
         if (vitals.IsConfdDown)

@@ -15,22 +15,24 @@ public sealed class RestartHistory
 
     public int CountRecent(UnitRow row) => _units.TryGetValue((row.Name, row.Machine), out var seen) ? seen.Times.Length : 0;
 
-    public void Add(IEnumerable<UnitRow> rows, DateTimeOffset now)
+    /// <param name="isRoutine">True for a unit whose last run has lasted and has ended well, as a queue's worker does on purpose.</param>
+    public void Add(IEnumerable<UnitRow> rows, DateTimeOffset now, Func<UnitRow, bool>? isRoutine = null)
     {
         _begun ??= now;
         IsComplete = now - _begun >= _window;
-        _units = rows.Where(row => row.Restarts > 0).ToDictionary(row => (row.Name, row.Machine), row => (row.Restarts, TimesOf(row, now)));
+        _units = rows.Where(row => row.Restarts > 0)
+            .ToDictionary(row => (row.Name, row.Machine), row => (row.Restarts, TimesOf(row, now, isRoutine?.Invoke(row) == true)));
     }
 
-    private DateTimeOffset[] TimesOf(UnitRow row, DateTimeOffset now)
+    private DateTimeOffset[] TimesOf(UnitRow row, DateTimeOffset now, bool isRoutine)
     {
         // The first count may have grown over months.
         if (!_units.TryGetValue((row.Name, row.Machine), out var seen) || row.Restarts < seen.Count)
         {
-            return [now];
+            return isRoutine ? [] : [now];
         }
 
-        var added = Enumerable.Repeat(now, Math.Min(row.Restarts - seen.Count, MostRemembered));
+        var added = Enumerable.Repeat(now, isRoutine ? 0 : Math.Min(row.Restarts - seen.Count, MostRemembered));
         return [.. seen.Times.Where(time => now - time < _window).Concat(added).TakeLast(MostRemembered)];
     }
 }

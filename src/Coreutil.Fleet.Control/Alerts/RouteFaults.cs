@@ -6,42 +6,32 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Alerts;
 
-/// <summary>The rules for routes and their certificates.</summary>
+/// <summary>The rules for routes.</summary>
 internal static class RouteFaults
 {
     /// <summary>An operation on a single instance has a planned gap. The limit still reports a bad release within 90 seconds.</summary>
     private static readonly TimeSpan _plannedGap = TimeSpan.FromSeconds(75);
 
-    private static readonly TimeSpan _shortestValidity = TimeSpan.FromDays(7);
-
     public static IEnumerable<Fault> Find(AlertFacts facts)
     {
-        var table = new RoutingTable(facts.Snapshot);
-        return FindOutages(table, facts).Concat(table.FindSecureHosts().Keys.SelectMany(host => FindOfCertificate(host, facts)));
-    }
-
-    private static IEnumerable<Fault> FindOutages(RoutingTable table, AlertFacts facts)
-    {
-        var snapshot = facts.Snapshot;
+        var (snapshot, changing) = (facts.Snapshot, facts.Changing);
+        var table = new RoutingTable(snapshot);
         var steps = snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps);
         var created = steps.Where(step => step is { From: null, Renames: null }).Select(step => step.Unit).ToHashSet();
-        var restarting = snapshot.Restarts.Values.Where(restart => restart.IsUnderWay).SelectMany(one => one.Units.Add(one.Unit));
-        HashSet<string> changing = [.. steps.Select(step => step.Unit), .. restarting, .. snapshot.Move?.Units ?? []];
-        changing.UnionWith(snapshot.Backups.Values.SelectMany(record => record.Run is { StopsUnits: true } run ? run.Units : []));
         MachineState[] ingresses = [.. snapshot.Machines.Values.Where(machine => machine.Ingress is not null)];
         foreach (var routed in table.Routes)
         {
             // A route has no visitors before the end of its first deployment.
             bool isNew = routed.Units.All(job => created.Contains(job.Name));
             var wanted = Array.Find(routed.Units, job => job.TargetState == TargetState.Launched);
-            if (isNew || wanted is null || FindOutage(routed, wanted, table.FindHealthy(routed.Units), ingresses, facts) is not { } fault)
+            if (isNew || wanted is null || FindOutage(routed, wanted, table, ingresses, facts) is not { } fault)
             {
                 continue;
             }
 
             bool isPlanned = routed.Units.Any(job => changing.Contains(job.Name) || job.Requirements.Needs.Any(changing.Contains));
             bool hasLostMachine = ingresses is [] || routed.Units.Any(job => snapshot.Absent.ContainsKey(job.TargetMachine ?? ""));
-            yield return isPlanned && !hasLostMachine ? fault with { Delay = FindPlannedGap(routed, snapshot) } : fault;
+            yield return isPlanned && !hasLostMachine ? fault with { Delay = FindPlannedGap(routed, snapshot), AddsUp = false } : fault;
         }
     }
 
@@ -55,15 +45,17 @@ internal static class RouteFaults
         return declared > _plannedGap && !hasFailed ? declared : _plannedGap;
     }
 
-    private static Fault? FindOutage(RoutedService routed, Job unit, PublishedState[] healthy, MachineState[] ingresses, AlertFacts facts)
+    private static Fault? FindOutage(RoutedService routed, Job unit, RoutingTable table, MachineState[] ingresses, AlertFacts facts)
     {
         var route = routed.Route;
-        if (healthy.Length == 0)
+        var healthy = table.FindHealthy(routed.Units);
+        var serving = Array.FindAll(table.FindServing(routed.Units), one => one.State.IsLingering || healthy.Contains(one.State));
+        if (serving.Length == 0)
         {
             string? trouble = facts.Snapshot.StatesOf(unit.Name).FirstOrDefault()?.Trouble;
             bool isPlaced = unit.IsGlobal || facts.Snapshot.Machines.ContainsKey(unit.TargetMachine ?? "");
             var (reason, verb) = isPlaced ? (trouble ?? "does not run", "logs") : ("is not on a reachable machine", "why");
-            string cause = $"{route} has no healthy instance: {unit.Name} {reason}";
+            string cause = $"{route} has no healthy instance: {unit.Name} {reason}{NameFailedService(unit, table)}";
             return AlertKind.RouteDown.Of(route.Address, cause, Hint.Line(verb, unit.Name));
         }
 
@@ -79,32 +71,34 @@ internal static class RouteFaults
                 string cause = $"{route} is closed at the ingress on {facts.NameOf(machine.Id)}: {closed.Reason}";
                 return AlertKind.RouteDown.Of(route.Address, cause, "fleetctl status");
             }
+
+            if (machine.Ingress.Error is null && !Reaches(machine))
+            {
+                string cause = $"{route} reaches no instance through the ingress on {facts.NameOf(machine.Id)}";
+                return AlertKind.RouteDown.Of(route.Address, cause, "fleetctl status");
+            }
         }
 
         if (Array.Find(ingresses, machine => machine.Vitals.FailingRoutes.Contains(route.Address)) is { } witness)
         {
-            string cause = $"{route} returns mostly 5xx at the ingress on {facts.NameOf(witness.Id)}";
-            return AlertKind.RouteFails.Of(route.Address, cause, Hint.Line("logs", healthy[0].UnitName));
+            var visits = Array.Find(witness.Vitals.FailedVisits, one => one.Address == route.Address);
+            string? instance = serving.FirstOrDefault(one => one.Endpoint == visits?.Endpoint).State?.UnitName;
+            string symptom = visits?.Hangs == true ? "does not answer" : "returns 5xx, breaks off or is given up";
+            string cause = $"{route} fails at the ingress on {facts.NameOf(witness.Id)}: {instance ?? unit.Service} {symptom}";
+            string next = Hint.Line("logs", instance ?? serving[0].State.UnitName);
+            return AlertKind.RouteFails.Of(route.Address, cause + NameFailedService(unit, table), next);
         }
 
         return null;
 
         bool Reaches(MachineState machine) => machine.Ingress is { Error: null } ingress
             && machine.Revision >= unit.Application.Site.RevisionOfIngress
-            && healthy.Select(state => state.Endpoint).Except(ingress.Report?.Unreachable ?? []).Any();
+            && serving.Select(one => one.Endpoint).Except(ingress.Report?.Unreachable ?? []).Any();
     }
 
-    private static IEnumerable<Fault> FindOfCertificate(string host, AlertFacts facts)
-    {
-        var record = facts.Snapshot.Certificates.GetValueOrDefault(host);
-        if (record?.Error is { } error)
-        {
-            yield return AlertKind.CertificateFails.Of(host, $"{host} gets no new certificate: {error}", "fleetctl status");
-        }
-
-        if (record?.Expires is { } end && end - facts.Now < _shortestValidity)
-        {
-            yield return AlertKind.CertificateExpires.Of(host, $"the certificate of {host} is valid only until {end:u}", "fleetctl status");
-        }
-    }
+    /// <summary>Continues a cause with the first service of <c>Connect=</c> that is down. Null if all are up.</summary>
+    private static string? NameFailedService(Job unit, RoutingTable table) => unit.Application.Connections
+        .Where(connection => table.FindHealthy(table.UnitsOf(connection.Service)).Length == 0)
+        .Select(connection => $"; it connects to {connection.Service}, which has no healthy instance")
+        .FirstOrDefault();
 }

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Alerts;
@@ -9,11 +10,18 @@ namespace Coreutil.Fleet.Alerts;
 internal static class UnitFaults
 {
     private const int MostRestarts = 3;
+    private const int MissedFirings = 3;
+
+    private static readonly TimeSpan _shortestOverdue = TimeSpan.FromMinutes(2);
 
     private static readonly string[] _downStates =
         [UnitRow.Pending, UnitRow.Starting, UnitRow.Restarting, UnitRow.Unready, UnitRow.Inactive, UnitRow.Lost];
 
-    public static IEnumerable<Fault> Find(AlertFacts facts) => [.. FindOfStates(facts), .. FindRestarts(facts), .. FindOfData(facts)];
+    public static IEnumerable<Fault> Find(AlertFacts facts) =>
+    [
+        .. FindOfStates(facts), .. FindUnhealthy(facts), .. FindOverdue(facts), .. FindRestarts(facts), .. FindOfData(facts),
+        .. FindWarnings(facts),
+    ];
 
     public static bool IsDown(UnitRow row) => row.State == UnitRow.Failed || (row.IsWanted && _downStates.Contains(row.State));
 
@@ -41,6 +49,33 @@ internal static class UnitFaults
         bool IsCommand(string unit) => facts.Snapshot.Jobs.Values
             .Any(job => job.Requirements.Triggered == unit && job.Name.EndsWith(".timer", StringComparison.Ordinal));
     }
+
+    /// <summary>A routed service has the alerts of its routes, and an operation judges its own starts.</summary>
+    private static IEnumerable<Fault> FindUnhealthy(AlertFacts facts) =>
+        from row in facts.Overview.Units
+        where row is { IsWanted: true, State: UnitRow.Unready } && !facts.Changing.Contains(row.Name)
+        let job = facts.Snapshot.Jobs.GetValueOrDefault(row.Name)
+        let trouble = facts.Snapshot.StatesOf(row.Name).FirstOrDefault(state => state.MachineId == row.Machine)?.TroubleCode
+        where trouble is TroubleCode.CheckFailed or TroubleCode.ContainerNotHealthy && job is { Application.Routes: [], IsExtra: false }
+        let fault = Describe(AlertKind.UnitUnhealthy, row, "is not healthy", facts)
+        select job.Requirements.DeployTimeout is { } start && start > fault.Delay ? fault with { Delay = start } : fault;
+
+    private static IEnumerable<Fault> FindOverdue(AlertFacts facts) =>
+        from timer in facts.Snapshot.Jobs.Values
+        where timer is { TargetState: TargetState.Launched, Requirements.Triggered: not null, Runs.Last.Result: RunResult.Running }
+        let started = timer.Runs.Last!.Started
+        where facts.Now - started >= _shortestOverdue && facts.Snapshot.Machines.ContainsKey(timer.Runs.Last!.Machine)
+        where TimerSchedule.Read(timer.Name, new(UnitText.Read(timer.Unit.Text))).FindRepetition(started, MissedFirings) <= facts.Now
+        let service = timer.Requirements.Triggered!
+        where facts.Snapshot.Jobs.GetValueOrDefault(service) is not { } job || !RunningJobs.IsDaemon(job)
+        let cause = $"{timer.Name} misses its firings, because {service} has been running since {started:u}"
+        select AlertKind.TimerOverdue.Of(timer.Name, cause, Hint.Line("logs", service));
+
+    private static IEnumerable<Fault> FindWarnings(AlertFacts facts) =>
+        from job in facts.Snapshot.Jobs.Values
+        where job.TargetState == TargetState.Launched && !job.HasRun && !facts.Changing.Contains(job.Name)
+        from warning in UnitWarnings.OfSettings(job, facts.Snapshot)
+        select AlertKind.UnitHasWarning.Of(job.Name, $"{job.Name} {warning}", Hint.Line("why", job.Name));
 
     private static IEnumerable<Fault> FindRestarts(AlertFacts facts)
     {

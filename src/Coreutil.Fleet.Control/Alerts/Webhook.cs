@@ -7,6 +7,9 @@ namespace Coreutil.Fleet.Alerts;
 /// <summary>Calls a receiver. Each method returns why that has failed, or null.</summary>
 public sealed class Webhook(TimeProvider time)
 {
+    /// <summary>healthchecks.io sends this with the status 200.</summary>
+    private const string UnknownCheck = "OK (not found)";
+
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>It follows no redirect, because that would turn a message into a GET that seems to succeed.</summary>
@@ -20,7 +23,7 @@ public sealed class Webhook(TimeProvider time)
     public async Task<string?> PostAsync(Receiver receiver, AlertMessage message, CancellationToken cancel)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, receiver.Alerts);
-        request.Content = new ByteArrayContent(message.Body) { Headers = { ContentType = new("application/json") } };
+        request.Content = new ByteArrayContent(message.BodyFor(receiver.Alerts)) { Headers = { ContentType = new("application/json") } };
 
         // Without these, ntfy shows the whole JSON.
         request.Headers.Add("X-Template", "yes");
@@ -66,7 +69,14 @@ public sealed class Webhook(TimeProvider time)
         try
         {
             using var response = await client.SendAsync(request, either.Token);
-            return response.IsSuccessStatusCode ? null : $"{name} returns the HTTP status {(int)response.StatusCode}";
+            if (!response.IsSuccessStatusCode)
+            {
+                return $"{name} returns the HTTP status {(int)response.StatusCode}";
+            }
+
+            bool isUnknown = response.Content.Headers.ContentLength == UnknownCheck.Length
+                && Ascii.Equals(await response.Content.ReadAsByteArrayAsync(either.Token), UnknownCheck);
+            return isUnknown ? $"{name} names a check that its monitor does not know" : null;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

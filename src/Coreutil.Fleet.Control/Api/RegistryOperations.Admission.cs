@@ -105,7 +105,7 @@ public sealed partial class RegistryOperations
 
     private static void AdmitExtra(Move move, ClusterState state, RegistrySnapshot snapshot)
     {
-        if (MoveSurge.ChooseName(move, state) is { } name)
+        if (MoveSurge.IsDemanded(move, state) && MoveSurge.AddTo(move, state).Extra is { } name)
         {
             AdmitExtra(name, state.Jobs[move.Units[0]], snapshot, "drain");
         }

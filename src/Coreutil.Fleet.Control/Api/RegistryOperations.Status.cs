@@ -190,7 +190,7 @@ public sealed partial class RegistryOperations
 
         if (request.IsDryRun)
         {
-            var steps = moves.Select(move => (move with { Extra = MoveSurge.ChooseName(move, state) }).AsStep());
+            var steps = moves.Select(move => MoveSurge.AddTo(move, state).AsStep());
             return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, OperationPhase.Done, [.. steps]);
         }
 

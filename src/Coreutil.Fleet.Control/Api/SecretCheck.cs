@@ -38,7 +38,7 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
     {
         var verdict = new Verdict();
         var concerned = SecretUse.Of(snapshot, time.GetUtcNow()).Where(use => values.ContainsKey(use.Secret));
-        foreach (var uses in concerned.GroupBy(use => use.Secret))
+        foreach (var uses in concerned.GroupBy(use => use.Secret, use => use with { Check = use.CheckNew ?? use.Check }))
         {
             byte[]? current = await OpenAsync(snapshot.CurrentSecret(uses.Key), cancel);
             verdict = verdict.And(Judge(uses, values[uses.Key], use => current is not null && Test(use, current).Refusal is not null));

@@ -17,6 +17,9 @@ internal sealed record SecretUse(string Secret, string Reader, Func<byte[], stri
     /// <summary>For one host of a certificate: its service. Otherwise null.</summary>
     public string? Site { get; init; }
 
+    /// <summary>A stricter test for a value that is being set, or null.</summary>
+    public Func<byte[], string?>? CheckNew { get; init; }
+
     /// <summary>Returns the uses by the cluster itself, and by all its units.</summary>
     public static IEnumerable<SecretUse> Of(RegistrySnapshot snapshot, DateTimeOffset now)
     {
@@ -42,7 +45,7 @@ internal sealed record SecretUse(string Secret, string Reader, Func<byte[], stri
         var settings = job.Application;
         if (settings.Site.Password is { } users)
         {
-            yield return new(users, $"RoutePassword= of {job.Service}", RoutePasswords.Check);
+            yield return new(users, $"RoutePassword= of {job.Service}", RoutePasswords.Check) { CheckNew = RoutePasswords.CheckNew };
         }
 
         // An ingress reads no certificate for an unloaded unit.

@@ -102,7 +102,7 @@ public static class RestartStages
 
         // The start of a dependent may have started the unit again. No limit of the unit itself then ends the wait.
         bool isUp = published?.State.Activity == Activity.Active;
-        var withdrawal = JobsOf(restart, state).Max(one => one.Requirements.Service.Delay + one.Requirements.Service.DrainTimeout);
+        var withdrawal = JobsOf(restart, state).Max(one => one.Requirements.Service.Delay + (2 * one.Requirements.Service.DrainTimeout));
         var limit = isUp ? restart.Limits.Timeout + withdrawal : restart.Limits.TimeToStop(state.HasAgent(restart.Machine));
         var late = new OperationReason(ReasonCode.NotStopped, $"{job.Name} has not stopped").After(limit);
         return times.InStage < limit ? restart : Halt(restart, late);

@@ -172,6 +172,13 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
             return new RolloutAction.WaitForMove(new(ReasonCode.Conflict, $"{string.Join(", ", move.Units)} is being moved"));
         }
 
+        // Such an extra instance has the old file, which may not run beside the new one.
+        var restarting = state.Jobs.Values.Where(job => job.Requirements.ExtraOf == ExtraCopy.OfRestart).Select(job => job.Service);
+        if (restarting.FirstOrDefault(service => _steps.Any(step => Instance.ServiceOf(step.Unit) == service)) is { } busy)
+        {
+            return new RolloutAction.WaitForMove(new(ReasonCode.Conflict, $"{busy} is being restarted"));
+        }
+
         // A missing file of the last step must not show only after a migration, or after other units have stopped.
         if (Applied.IsEmpty && WaitFor(_preparations.Of(_steps)) is { } unprepared)
         {

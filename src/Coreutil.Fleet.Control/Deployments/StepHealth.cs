@@ -31,7 +31,9 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         from id in PlacesOf(job, step.Machine)
         select _restarts.CountAllowed(job, id, IsNew(step))).Sum();
 
-    /// <summary>Returns the step as it must begin. It does not test a service that a user has stopped or destroyed since the plan.</summary>
+    /// <summary>
+    /// Returns the step as it must begin. It does not test a service that a user has stopped or destroyed since the plan.
+    /// </summary>
     public DeployStep WithPresentTarget(DeployStep step)
     {
         var job = state.Jobs.GetValueOrDefault(step.Unit);
@@ -103,7 +105,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         return FirstOf(
             from id in PlacesOf(job, step.Machine)
             where job.Version.On(id ?? "") == step.To && !_restarts.AreAllowed(job, id, IsNew(step)) && !HasFinished(job, id)
-            select Describe(ReasonCode.UnitFailed, job, id, Readiness.FindFailure(state, job, id)));
+            select Describe(ReasonCode.UnitFailed, job, id, WithFirewall(job, id, Readiness.FindFailure(state, job, id))));
     }
 
     /// <summary>The earlier result of a job says nothing about a step that does not run it.</summary>
@@ -220,7 +222,16 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
     private OperationReason? FindTrouble(Job job, string? only) => FirstOf(
         from id in PlacesOf(job, only)
         where !Readiness.WaitsForStoppedUnit(state, job, id) && !HasFinished(job, id)
-        select Describe(ReasonCode.NotHealthy, job, id, ExplainMisfit(job) ?? Readiness.FindTrouble(state, job, id)));
+        let trouble = ExplainMisfit(job) ?? Readiness.FindTrouble(state, job, id)
+        select Describe(ReasonCode.NotHealthy, job, id, WithFirewall(job, id, trouble)));
+
+    /// <inheritdoc cref="ExplainMisfit"/>
+    private string? WithFirewall(Job job, string? machineId, string? trouble)
+    {
+        var blocked =
+            state.Machines.GetValueOrDefault(machineId ?? "")?.Vitals.BlockedConnections.FirstOrDefault(one => one.Unit == job.Name);
+        return trouble is null || blocked is null ? trouble : $"{trouble}, and {blocked.Text}";
+    }
 
     /// <summary>A restore removes a new unit, so <c>fleetctl why</c> could not tell this afterwards.</summary>
     private string? ExplainMisfit(Job job) =>

@@ -29,10 +29,14 @@ internal sealed class Surge(Deployment deployment, ClusterState state)
         ? []
         : [.. state.Jobs.Values.Where(job => job.Requirements.ExtraOf == deployment.Number)];
 
-    /// <summary>Returns the removal of an extra instance that a move, or a halted or damaged deployment, has left, or null.</summary>
-    public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state, IEnumerable<string> extras) => Remove(extras
-        .Where(name => name != state.Move?.Extra).Select(name => state.Jobs[name])
-        .FirstOrDefault(job => state.Deployments.All(open => open.Number != job.Requirements.ExtraOf) || IsOrphan(job, state)));
+    /// <summary>Returns the removal of an extra instance that no move, restart or deployment needs any more, or null.</summary>
+    public static RolloutAction.ChangeExtra? RemoveLeftover(ClusterState state, IEnumerable<string> extras, params string[] ofRestarts)
+    {
+        return Remove(extras.Select(name => state.Jobs[name]).FirstOrDefault(job => !IsUsed(job) || IsOrphan(job, state)));
+
+        bool IsUsed(Job job) => job.Name == state.Move?.Extra || ofRestarts.Contains(job.Name)
+            || state.Deployments.Any(open => open.Number == job.Requirements.ExtraOf);
+    }
 
     public static ClusterState WithoutExtras(ClusterState state) =>
         state with { Jobs = state.Jobs.RemoveRange(state.Jobs.Values.Where(job => job.IsExtra).Select(job => job.Name)) };

@@ -27,7 +27,7 @@ public sealed record IngressRow(string Machine, string Ip, int HttpPort, int Htt
 /// <summary>The routes and the ingresses of the overview.</summary>
 internal static class RouteRows
 {
-    private const string NoSource = "nothing provides its certificate: give an ingress --acme-email, or the unit RouteCertificate=";
+    public const string NoSource = "nothing provides its certificate: give an ingress --acme-email, or the unit RouteCertificate=";
 
     public static IngressRow[] IngressesOf(RegistrySnapshot snapshot) =>
     [

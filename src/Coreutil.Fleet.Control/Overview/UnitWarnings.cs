@@ -18,9 +18,9 @@ internal static class UnitWarnings
             yield return lack;
         }
 
-        if (DataTexts.FindStalePin(job) is { } stale)
+        foreach (string blocked in FindBlocked(job, snapshot))
         {
-            yield return stale;
+            yield return blocked;
         }
 
         var backups = snapshot.Backups.GetValueOrDefault(job.Name);
@@ -34,6 +34,28 @@ internal static class UnitWarnings
             yield return failedProof;
         }
 
+        foreach (string warning in OfSettings(job, snapshot))
+        {
+            yield return warning;
+        }
+    }
+
+    /// <summary>Returns what the firewalls of the unit's machines keep it from.</summary>
+    private static IEnumerable<string> FindBlocked(Job job, RegistrySnapshot snapshot) =>
+        from state in job.Application.Connections.IsEmpty ? [] : snapshot.StatesOf(job.Name)
+        from blocked in snapshot.Machines.GetValueOrDefault(state.MachineId)?.Vitals.BlockedConnections ?? []
+        where blocked.Unit == job.Name
+        select blocked.Text;
+
+    /// <summary>Returns those warnings that share one alert.</summary>
+    public static IEnumerable<string> OfSettings(Job job, RegistrySnapshot snapshot)
+    {
+        if (DataTexts.FindStalePin(job) is { } stale)
+        {
+            yield return stale;
+        }
+
+        var backups = snapshot.Backups.GetValueOrDefault(job.Name);
         if (backups?.LastSuccess is not null && job is { Application: { Backup: null, DeclinesBackup: false }, Requirements.Data: [_, ..] })
         {
             yield return "is no longer backed up: deploy it with Backup= again, or confirm that with Backup=none";

@@ -8,7 +8,8 @@ internal static class DataChoiceEffects
 {
     public static string? WhyRefused(ClusterState state)
     {
-        string? busy = FindLeaving(state).Select(unit => RunningJobs.WhyBusy(state, new(unit))).FirstOrDefault(reason => reason is not null);
+        string? busy =
+            FindLeaving(state).Select(unit => RunningJobs.WhyBusy(state, new(unit))).FirstOrDefault(reason => reason is not null);
         return busy is null ? FindLeftBehind(state) : $"{busy}: wait for it, or stop it";
     }
 

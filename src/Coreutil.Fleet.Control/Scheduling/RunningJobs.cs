@@ -54,6 +54,6 @@ internal static class RunningJobs
     private static bool IsOpen(ClusterState state, Job job, UnitRun? run) => state.AsSeen(job, run)?.Result == RunResult.Running;
 
     /// <summary>A timer can also delay the start of a service that never ends.</summary>
-    private static bool IsDaemon(Job job) => job.Requirements.Service is not { Check: null, Key: null }
+    public static bool IsDaemon(Job job) => job.Requirements.Service is not { Check: null, Key: null }
         || new UnitFile(UnitText.Read(job.Unit.Text)).Value("Service", "Restart") is "always" or "on-success";
 }

@@ -38,7 +38,7 @@ public static partial class StandIn
         }
 
         string name = NameOf(job.Name);
-        return Job.Planned(name, SurgeMark.AddStandIn(new([.. options]), name, deployment, job.Name), TargetState.Launched);
+        return Job.Planned(name, SurgeMark.AddStandIn(new([.. options]), name, deployment, job), TargetState.Launched);
     }
 
     /// <summary>True if the unit manager derives the user from the unit's name. Another user would take the directories away.</summary>

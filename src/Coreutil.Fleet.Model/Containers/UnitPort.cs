@@ -26,6 +26,19 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
             + "write -p ${PORT}:CONTAINER_PORT, or use a .container file";
     }
 
+    /// <summary>Returns a warning if <c>PublishPort=</c> opens a second way to the unit's <c>Port=</c>, and otherwise null.</summary>
+    public static string? FindPublished(Job job)
+    {
+        int inner = job.Application.InnerPort ?? SomePort;
+        if (job.Application.Container?.All("PublishPort").FirstOrDefault(line => Publishes(Fill(line, inner), inner)) is not { } open)
+        {
+            return null;
+        }
+
+        string guards = job.Application.Site.Password is null ? "ufw and --private-ports" : "RoutePassword=, ufw and --private-ports";
+        return $"{job.Service}: PublishPort={open} opens its Port= past {guards}: remove the line, or publish it on 127.0.0.1";
+    }
+
     /// <summary>Replaces <c>$PORT</c>.</summary>
     public static string Fill(string text, int port) => PortVariable().Replace(text, $"{port}");
 
@@ -54,6 +67,13 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
         return named.Length > 0 ? named : [new(port), new(Outer: null, port)];
     }
 
+    private static bool Publishes(string line, int inner)
+    {
+        var match = PublishedRange().Match(line);
+        int? first = Parse(match.Groups["first"]);
+        return first <= inner && inner <= (Parse(match.Groups["last"]) ?? first);
+    }
+
     private static int? Parse(Group digits) =>
         ushort.TryParse(digits.Value, CultureInfo.InvariantCulture, out ushort port) && port > 0 ? port : null;
 
@@ -62,4 +82,7 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
 
     [GeneratedRegex("""\s(-[dit]*p|--publish)[=\s\\"']*((\S*:)?(?<outer>[^\s:]*):)?(?<inner>[0-9]+)(/tcp)?(?![^\s"'\\])""")]
     private static partial Regex PublishFlag();
+
+    [GeneratedRegex(@"\A(?!127\.|\[::1\])(.*:)?(?<first>[0-9]+)(-(?<last>[0-9]+))?(/tcp)?\z")]
+    private static partial Regex PublishedRange();
 }

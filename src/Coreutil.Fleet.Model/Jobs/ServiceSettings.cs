@@ -31,7 +31,8 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     private static readonly TimeSpan _usualCheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _usualDrainTimeout = TimeSpan.FromSeconds(30);
 
-    public static TimeSpan LongestDrain { get; } = TimeSpan.FromSeconds(LongestDrainSeconds);
+    /// <summary>A last instance has the timeout twice: for its older requests, and for those that it has taken meanwhile.</summary>
+    public static TimeSpan LongestDrain { get; } = TimeSpan.FromSeconds(2 * LongestDrainSeconds);
 
     public bool IsRouted { get; private init; }
 

@@ -13,14 +13,14 @@ public static class SurgeMark
 
     public static StoredUnit Add(StoredUnit file, string unit, int deployment)
     {
-        string text = Marked(file.Text, unit, deployment);
+        string text = Marked(file.Text, unit, deployment, file.Hash);
         return new(UnitText.HashOf(text), text);
     }
 
     /// <param name="original">The unit whose place <paramref name="unit"/> takes.</param>
-    public static StoredUnit AddStandIn(UnitFile file, string unit, int deployment, string original)
+    public static StoredUnit AddStandIn(UnitFile file, string unit, int deployment, Job original)
     {
-        string text = $"{Marked(file.Serialise(), unit, deployment)}For={original}\n";
+        string text = $"{Marked(file.Serialise(), unit, deployment, original.Unit.Hash)}For={original.Name}\n";
         return new(UnitText.HashOf(text), text);
     }
 
@@ -33,6 +33,10 @@ public static class SurgeMark
             ? number
             : null;
 
-    private static string Marked(string text, string unit, int deployment) =>
-        string.Create(CultureInfo.InvariantCulture, $"{text}\n[{Section}]\nUnit={unit}\nDeployment={deployment}\n");
+    /// <summary>Returns the hash of the file from which that of an extra instance was made. Any other unit has its own.</summary>
+    public static string? SourceOf(Job job) =>
+        job.IsExtra ? new UnitFile(UnitText.Read(job.Unit.Text)).Value(Section, "Source") : job.Unit.Hash;
+
+    private static string Marked(string text, string unit, int deployment, string source) =>
+        string.Create(CultureInfo.InvariantCulture, $"{text}\n[{Section}]\nUnit={unit}\nDeployment={deployment}\nSource={source}\n");
 }

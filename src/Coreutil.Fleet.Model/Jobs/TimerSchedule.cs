@@ -66,6 +66,14 @@ public sealed class TimerSchedule
         return times.Min() + _randomDelay;
     }
 
+    /// <summary>Returns when the timer would have fired so often after a run that had ended at once, or null.</summary>
+    public DateTimeOffset? FindRepetition(DateTimeOffset started, int count)
+    {
+        var inCalendar = Enumerable.Range(0, count).Aggregate((DateTimeOffset?)started, (time, _) => NextInCalendar(time));
+        var periods = _delays.Where(line => !FirstTriggers.Contains(line.Setting));
+        return periods.Select(line => (DateTimeOffset?)(started + (count * line.Delay))).Append(inCalendar).Min();
+    }
+
     /// <summary>True if a further firing follows from the calendar or from the last run.</summary>
     public bool Repeats(RunRecord record) =>
         NextInCalendar(record.Mark ?? record.Since) is not null || _delays.Exists(line => !FirstTriggers.Contains(line.Setting));

@@ -22,6 +22,9 @@ public sealed record Move(
     /// <summary>The extra instance that serves during the move.</summary>
     public string? Extra { get; init; }
 
+    /// <inheritdoc cref="OperationStep.Warning"/>
+    public string? Warning { get; init; }
+
     /// <summary>The ID of the rebalance that has begun the move.</summary>
     public string? Operation { get; init; }
 
@@ -40,7 +43,8 @@ public sealed record Move(
         _ => "a rebalance moves it",
     };
 
-    public OperationStep AsStep() => new(Failure is null ? StepAction.Move : StepAction.Return, Units, To) { From = From, Extra = Extra };
+    public OperationStep AsStep() =>
+        new(Failure is null ? StepAction.Move : StepAction.Return, Units, To) { From = From, Extra = Extra, Warning = Warning };
 
     public bool Takes(string unit, string machineId) => !IsProposed && !HasLeft && machineId == From && Units.Contains(unit);
 

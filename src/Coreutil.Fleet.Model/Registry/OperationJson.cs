@@ -109,7 +109,8 @@ public sealed partial class OperationJson : JsonSerializerContext
     public static MachineVitals ReadVitals(string text)
     {
         var vitals = TryRead(text, Default.MachineVitals);
-        bool isWhole = vitals is not null && !vitals.FullDisks.Contains(null) && !vitals.FailingFiles.Contains(null);
+        bool isWhole = vitals is not null && !vitals.FullDisks.Contains(null) && !vitals.FailingFiles.Contains(null)
+            && !vitals.FailedVisits.Contains(null) && !vitals.BlockedConnections.Contains(null);
         return isWhole ? vitals! : Records.MachineVitals.None;
     }
 

@@ -27,6 +27,7 @@ public static class RegistryJson
     private const string VersionMember = "x-version";
     private const string LeavingMember = "x-leaving";
     private const string CrashLoopMember = "x-crash-loop";
+    private const string CleanRestartMember = "x-clean-restart";
     private const string IngressMember = "x-ingress";
     private const string FilterMember = "x-port-filter";
     private const string EngineMember = "x-container-engine";
@@ -272,6 +273,11 @@ public static class RegistryJson
         {
             json.WriteBoolean(CrashLoopMember, true);
         }
+
+        if (state.State.IsRestartClean)
+        {
+            json.WriteBoolean(CleanRestartMember, true);
+        }
     });
 
     public static PublishedState? ReadState(string unitName, string machineId, string text) => Read(text, root => new PublishedState(
@@ -280,6 +286,7 @@ public static class RegistryJson
         new(Text(root, "loadState") ?? "", Text(root, "activeState") ?? "", Text(root, "subState") ?? "")
         {
             Restarts = RestartsJson.Read(root),
+            IsRestartClean = root.TryGetProperty(CleanRestartMember, out var clean) && clean.GetBoolean(),
             IsQueued = TroubleJson.ReadCode(root) == TroubleCode.Queued,
         },
         Text(root, "unitHash") ?? "")
@@ -333,12 +340,18 @@ public static class RegistryJson
         {
             json.WriteBoolean("forgotten", true);
         }
+
+        if (host.HasIngress)
+        {
+            json.WriteBoolean("ingress", true);
+        }
     });
 
     public static KnownHost? ReadHost(string text) =>
         Read(text, root => new KnownHost(Text(root, "publicIP") ?? "", ForeignName.Clean(Text(root, "hostName")))
         {
             IsForgotten = root.TryGetProperty("forgotten", out var forgotten) && forgotten.GetBoolean(),
+            HasIngress = root.TryGetProperty("ingress", out var ingress) && ingress.GetBoolean(),
         });
 
     public static string WriteLease(string machineId, int version, RegistryLayout? layout) => Write(json =>

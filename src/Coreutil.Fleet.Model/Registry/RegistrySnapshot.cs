@@ -132,13 +132,16 @@ public sealed record RegistrySnapshot
     {
         if (Machines.TryGetValue(id, out var machine))
         {
-            return new(machine.PublicIp, machine.HostName);
+            return new(machine.PublicIp, machine.HostName) { HasIngress = machine.Ingress is not null };
         }
 
         // An engine of an earlier release records only the last sight, so that can be the newer address.
         var recorded = Hosts.GetValueOrDefault(id) ?? new("", "");
         return Absent.GetValueOrDefault(id)?.LastSight is { } sight ? recorded with { PublicIp = sight.PublicIp } : recorded;
     }
+
+    public StoredUnit? FindFile(string? hash) =>
+        UnitFiles.TryGetValue(hash ?? "", out string? value) && RegistryJson.ReadUnit(value) is { } text ? new(hash!, text) : null;
 
     public IEnumerable<PublishedState> StatesOf(string unit) => StatesByUnit.TryGetValue(unit, out var states) ? states.Values : [];
 
@@ -195,6 +198,8 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
 
     public bool IsBusy => Withdrawal?.Reason == WithdrawalReason.Busy;
 
+    public bool IsLingering => Withdrawal?.IsLingering == true;
+
     /// <summary>Why a check that passes proves little, or null. It continues a sentence that begins with the unit's name.</summary>
     public string? CheckWarning { get; init; }
 
@@ -235,6 +240,8 @@ public sealed record KnownHost(string PublicIp, string Name)
 {
     /// <summary>A user has forgotten or removed the machine, which is more than a shutdown says. Its return replaces the record.</summary>
     public bool IsForgotten { get; init; }
+
+    public bool HasIngress { get; init; }
 }
 
 /// <summary>When and where a vanished machine was last seen.</summary>

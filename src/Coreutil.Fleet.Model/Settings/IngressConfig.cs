@@ -19,6 +19,7 @@ public sealed record IngressConfig
         ("ingress", true, "serve the routes of the cluster on this machine"),
         ("ingress_ports", false, "its ports for HTTP and HTTPS (default: 80,443)"),
         ("ingress_trusted_proxies", false, "addresses or networks of the load balancers whose forwarded headers count"),
+        ("ingress_proxy_protocol", true, "let the trusted proxies name their clients with the PROXY protocol"),
         ("ingress_log", true, "log each request of the ingress"),
         ("acme_email", false, "order certificates for this contact, which accepts the terms of the CA"),
         ("acme_url", false, "order them from this ACME directory (default: Let's Encrypt)"),
@@ -29,6 +30,8 @@ public sealed record IngressConfig
     public (int Http, int Https) Ports { get; init; } = (80, 443);
 
     public ImmutableArray<IPNetwork> TrustedProxies { get; init; } = [];
+
+    public bool AcceptsProxyProtocol { get; init; }
 
     public bool LogsRequests { get; init; }
 
@@ -54,12 +57,18 @@ public sealed record IngressConfig
             "--ingress",
             Ports == new IngressConfig().Ports ? null : $"--ingress-ports {Ports.Http},{Ports.Https}",
             TrustedProxies.IsEmpty ? null : $"--ingress-trusted-proxies {string.Join(',', TrustedProxies)}",
+            AcceptsProxyProtocol ? "--ingress-proxy-protocol" : null,
             LogsRequests ? "--ingress-log" : null,
             AcmeEmail is null ? null : $"--acme-email {ShellWord.QuoteIfNeeded(AcmeEmail)}",
             AcmeUrl is null ? null : $"--acme-url {ShellWord.QuoteIfNeeded(AcmeUrl.OriginalString)}",
         ];
         return string.Join(' ', options.OfType<string>());
     }
+
+    /// <summary>Returns a warning about an option that cannot work, or null.</summary>
+    public string? FindMistake() => AcceptsProxyProtocol && TrustedProxies.IsEmpty
+        ? "--ingress-proxy-protocol has no effect: name the load balancer in --ingress-trusted-proxies"
+        : FindRefusedContact();
 
     /// <summary>Returns a warning if the CA is Let's Encrypt and will refuse the contact, or null. Other CAs have other rules.</summary>
     public string? FindRefusedContact()
@@ -79,6 +88,7 @@ public sealed record IngressConfig
         "ingress" => this with { IsEnabled = setting.Boolean() },
         "ingress_ports" => this with { Ports = ReadPorts(setting) },
         "ingress_trusted_proxies" => this with { TrustedProxies = [.. setting.List().Select(text => ReadNetwork(text, setting))] },
+        "ingress_proxy_protocol" => this with { AcceptsProxyProtocol = setting.Boolean() },
         "ingress_log" => this with { LogsRequests = setting.Boolean() },
         "acme_email" => this with { AcmeEmail = setting.Value == "" ? null : ReadEmail(setting) },
         "acme_url" => this with { AcmeUrl = setting.Value == "" ? null : ReadUrl(setting) },

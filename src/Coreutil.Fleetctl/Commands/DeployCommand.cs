@@ -28,6 +28,8 @@ internal static class DeployCommand
         command.Add(isAdopting);
         var pushesImages = new Option<bool>("--push-images") { Description = "Take all images from the local engine, and upload them" };
         command.Add(pushesImages);
+        var isStrict = new StrictOption();
+        command.Add(isStrict);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
             api => RunAsync(api, parsed, parsed.GetRequiredValue(paths), cancel),
@@ -49,7 +51,8 @@ internal static class DeployCommand
                 throw new FleetApiException("--adopt needs --app");
             }
 
-            var units = await values.CreateLoader(parsed, request.App, session.Context.Error).LoadAllAsync(given, cancel);
+            var loader = values.CreateLoader(parsed, request.App, session.Context.Error, parsed.GetValue(isStrict));
+            var units = await loader.LoadAllAsync(given, cancel);
             if (request.App is { } app)
             {
                 var typed = units;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
@@ -87,8 +88,13 @@ internal static class DestroyCommand
             await api.Operations.AbortDeploymentAsync(last.Number, cancel);
         }
 
-        // Templates go last, so that a second attempt still finds the instances that a scale has made.
-        foreach (var units in app.Select(words).GroupBy(UnitName.IsTemplate).OrderBy(units => units.Key))
+        // A prefix with a password outlasts the route around it, which would get its requests. Templates go after their instances, so
+        // that a second attempt still finds the instances that a scale has made.
+        var guarded = (await api.ListUnitsAsync(cancel))
+            .Where(unit => app.Contains(unit.Name) && XFleetRequirements.Read(unit.Name, unit.File).Application.Site.Password is not null)
+            .Select(unit => unit.Name).ToHashSet();
+        var turns = app.Select(words).GroupBy(name => (guarded.Contains(name), UnitName.IsTemplate(name)));
+        foreach (var units in turns.OrderBy(turn => turn.Key))
         {
             await RunAsync(api, context, [.. units], AtOnce, cancel);
         }

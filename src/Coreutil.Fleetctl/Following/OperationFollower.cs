@@ -57,12 +57,19 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
         OperationStatus? seen = null;
         while (seen is not { IsOver: true })
         {
-            var longest = seen is { IsDraining: true } && timeout < _drainTimeout ? _drainTimeout : timeout;
+            // The engine limits the waits for requests and for an extra instance, so they do not count.
+            bool isExcused = seen is { IsDraining: true } or { Kind: OperationKind.Restart, Current.Extra: not null };
+            var longest = isExcused && timeout < _drainTimeout ? _drainTimeout : timeout;
             seen = await watch.UntilAsync(read.Invoke, WhyNothingNew, longest, cancel);
             await OnStatus(seen);
             var steps = IncludesCurrent && seen.Current is { } current ? seen.Steps.Add(current) : seen.Steps;
             foreach (var step in steps.Where(step => told.Add(step.Key)))
             {
+                if (step.Warning is { } warning)
+                {
+                    await context.Error.WriteLineAsync($"WARNING: {warning}");
+                }
+
                 await OnStep(step);
             }
         }
@@ -73,8 +80,8 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     }
 
     private static bool IsProgress(OperationStatus now, OperationStatus? seen) =>
-        (now.Phase, now.Steps.Length, now.Current?.Key, now.Current?.Note, now.IsDraining)
-        != (seen?.Phase, seen?.Steps.Length, seen?.Current?.Key, seen?.Current?.Note, seen?.IsDraining);
+        (now.Phase, now.Steps.Length, now.Current?.Key, now.Current?.Note, now.Current?.Extra, now.IsDraining)
+        != (seen?.Phase, seen?.Steps.Length, seen?.Current?.Key, seen?.Current?.Note, seen?.Current?.Extra, seen?.IsDraining);
 
     private async Task AbortAsync(IOperationsApi operations, string id)
     {

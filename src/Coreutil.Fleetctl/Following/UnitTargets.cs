@@ -32,7 +32,7 @@ internal static class UnitTargets
 
             if (verb == "start" && XFleetRequirements.Read(name, unit.File).ExtraOf is { } number)
             {
-                string owner = number > 0 ? $"deployment {number}" : "its drain";
+                string owner = number > 0 ? $"deployment {number}" : "its drain, rebalance or restart";
                 await context.Error.WriteLineAsync($"Unit {name} is an extra instance: {owner} removes it".AsMemory(), cancel);
             }
 

@@ -33,11 +33,10 @@ public static partial class UnitFileProblems
 
         // systemd takes a misplaced rule of fleet for an unknown setting, which would be a second and worse message about that line.
         var lines = ofFleet.Select(problem => problem.Line).ToHashSet();
-        var ofSystemd = verified
-            .Where(problem => !lines.Contains(problem.Line) || !problem.What.StartsWith("unknown", StringComparison.OrdinalIgnoreCase));
+        var ofSystemd = verified.Where(problem => !lines.Contains(problem.Line) || !problem.IsUnknown);
         if (IsFiredByFleet(name, text))
         {
-            ofSystemd = ofSystemd.Select(problem => IsLenientCalendar(problem) ? problem with { IsAdvice = true } : problem);
+            ofSystemd = ofSystemd.Select(problem => problem.IsLenientCalendar ? problem with { IsAdvice = true } : problem);
         }
 
         UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).OrderBy(problem => problem.Line)];
@@ -54,13 +53,13 @@ public static partial class UnitFileProblems
         return [.. all.Take(MostProblems), summary];
     }
 
+    /// <summary>With <c>--strict</c> advice counts too, except about a line that works as it is written.</summary>
+    public static bool Fails(UnitProblem problem, bool isStrict) => !problem.IsAdvice || (isStrict && !problem.IsLenientCalendar);
+
     /// <summary>fleet fires a timer with <c>Once=true</c> itself, so its calendar may have a form that only systemd refuses.</summary>
     private static bool IsFiredByFleet(string name, string text) => UnitName.Suffix(name) == "timer"
         && TypedUnitFile.Parse(text) is UnitFileResult.Parsed parsed
         && XFleetRequirements.Read(name, parsed.File).Application.Schedule is not null;
-
-    private static bool IsLenientCalendar(UnitProblem problem) =>
-        problem.What.StartsWith("systemd ignores OnCalendar=", StringComparison.Ordinal);
 
     /// <summary>Gives a container's section and its references to Quadlet's files their stored names. All lines stay.</summary>
     private static string AsService(string container)

@@ -23,6 +23,9 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
     /// <summary>True once a warning was about an invalid line, and not only advice.</summary>
     public bool HasErrors { get; private set; }
 
+    /// <summary>With <c>--strict</c>, <see cref="LoadAllAsync"/> fails after a warning about a line.</summary>
+    public bool IsStrict { get; init; }
+
     /// <summary>Loads files and directories, with all their warnings.</summary>
     /// <exception cref="FleetApiException">A file cannot be read, filled or converted.</exception>
     public async Task<List<LocalUnit>> LoadAllAsync(string[] paths, CancellationToken cancel)
@@ -51,7 +54,7 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
             await warnings.WriteLineAsync($"WARNING: --set {name} has no effect, because no file has @{name}@");
         }
 
-        return units;
+        return IsStrict && HasErrors ? throw new FleetApiException("--strict refuses the lines above: correct or remove them") : units;
     }
 
     /// <summary>Returns the unit of a local file, without warnings.</summary>
@@ -78,7 +81,7 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
 
         foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, Fill(source).Text))
         {
-            HasErrors |= !problem.IsAdvice;
+            HasErrors |= UnitFileProblems.Fails(problem, IsStrict);
             await warnings.WriteLineAsync($"{source.Path}:{problem.Line}: {problem.What}".AsMemory(), cancel);
         }
 

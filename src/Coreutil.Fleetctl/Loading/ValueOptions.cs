@@ -20,11 +20,11 @@ public sealed class ValueOptions
     public bool AreGiven(ParseResult parsed) => parsed.GetValue(_values) is [_, ..] || parsed.GetValue(_files) is [_, ..];
 
     /// <exception cref="FleetApiException">The name of the application or a value is invalid.</exception>
-    public UnitLoader CreateLoader(ParseResult parsed, string? app, TextWriter warnings)
+    public UnitLoader CreateLoader(ParseResult parsed, string? app, TextWriter warnings, bool isStrict = false)
     {
         if (app is null && !AreGiven(parsed))
         {
-            return new(warnings);
+            return new(warnings) { IsStrict = isStrict };
         }
 
         if (app is not null && AppName.WhyBad(app) is { } refusal)
@@ -34,7 +34,7 @@ public sealed class ValueOptions
 
         try
         {
-            return new(warnings, new(app, parsed.GetValue(_files) ?? [], parsed.GetValue(_values) ?? []), app);
+            return new(warnings, new(app, parsed.GetValue(_files) ?? [], parsed.GetValue(_values) ?? []), app) { IsStrict = isStrict };
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {

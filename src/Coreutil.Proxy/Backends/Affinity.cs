@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -20,4 +21,16 @@ internal static class Affinity
         bits = unchecked((bits ^ (bits >> 27)) * 0x94d049bb133111eb);
         return bits ^ (bits >> 31);
     }
+}
+
+/// <summary>What all ingresses know alike about a client, without a cookie.</summary>
+/// <param name="HasAffinity">The client always gets the same instance.</param>
+internal readonly record struct PoolClient(IPAddress Address, string Agent, bool HasAffinity)
+{
+    public ulong Key => Affinity.KeyOf($"{Address}");
+
+    /// <summary>
+    /// Its place from 0 to 1 in the order in which clients get a new version. The agent spreads those behind one address.
+    /// </summary>
+    public double Rank => (double)Affinity.KeyOf($"{Address} {Agent}") / ulong.MaxValue;
 }

@@ -19,6 +19,8 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
     private int _waiting;
     private bool _isReported;
 
+    public string Endpoint => endpoint;
+
     public string Origin { get; } = $"http://{endpoint}";
 
     public ulong AffinityKey => field == 0 ? field = Affinity.KeyOf(endpoint) : field;

@@ -14,6 +14,7 @@ internal sealed class BackendPool(TimeProvider time)
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
     private volatile Backend[] _backends = [];
+    private volatile Versions? _versions;
     private volatile bool _isDraining;
     private long _lastHealthy;
     private long _lastDraining;
@@ -29,7 +30,8 @@ internal sealed class BackendPool(TimeProvider time)
 
     private bool ExpectsSuccessor => _isDraining || IsRecent(_lastDraining, _successorTimeout);
 
-    public void Replace(Backend[] backends, bool isDraining)
+    /// <param name="updated">Those of them that have a newer version than the others.</param>
+    public void Replace(Backend[] backends, bool isDraining, params Backend[] updated)
     {
         long now = time.GetTimestamp();
         if (_backends.Length > 0)
@@ -44,6 +46,7 @@ internal sealed class BackendPool(TimeProvider time)
         // A program that keeps crashing stops again and again, but has served nobody who could expect a successor.
         _isDraining = isDraining && (_isNew || _isDraining || IsRecent(_lastHealthy, Timeout));
         _isNew = false;
+        _versions = updated.Length > 0 && updated.Length < backends.Length ? new([.. backends.Except(updated)], updated) : null;
         _backends = backends;
     }
 
@@ -51,13 +54,13 @@ internal sealed class BackendPool(TimeProvider time)
     public void Close() => (_isDraining, _lastDraining) = (false, 0);
 
     /// <summary>Tries instances until one accepts a connection. Other failures end it, because no request may run twice.</summary>
-    /// <param name="client">The client's key for <see cref="Affinity"/>. Null: the least busy instance is used.</param>
+    /// <param name="client">Null: the least busy instance is used.</param>
     /// <exception cref="UnreachableException">None has within <see cref="Timeout"/>, and no successor is expected.</exception>
-    public async Task<T> UseAsync<T>(Func<Backend, Task<T>> use, ulong? client, CancellationToken cancel)
+    public async Task<T> UseAsync<T>(Func<Backend, Task<T>> use, PoolClient? client, CancellationToken cancel)
     {
         for (long begun = time.GetTimestamp(); ; await Task.Delay(_pause, time, cancel))
         {
-            if ((client is { } key ? ChooseFor(key) : Choose()) is { } backend)
+            if ((ChooseFor(client) ?? ChooseAmong(_backends)) is { } backend)
             {
                 backend.CountWaiting(+1);
                 try
@@ -83,15 +86,30 @@ internal sealed class BackendPool(TimeProvider time)
 
     private bool IsRecent(long timestamp, TimeSpan span) => timestamp != 0 && time.GetElapsedTime(timestamp) <= span;
 
-    private Backend? ChooseFor(ulong client)
+    /// <summary>Returns null if any instance will do.</summary>
+    private Backend? ChooseFor(PoolClient? client)
     {
-        var reachable = _backends.Where(backend => !backend.HasFailedLately);
-        return reachable.MaxBy(backend => Affinity.Score(client, backend.AffinityKey)) ?? Choose();
+        if (client is { HasAffinity: true })
+        {
+            return ChooseByAffinity(client.Value.Key);
+        }
+
+        if (client is null || _versions is not var (old, updated))
+        {
+            return null;
+        }
+
+        // The share of the updated instances only grows in a deployment, so each client changes its version once.
+        double share = (double)updated.Length / (old.Length + updated.Length);
+        var chosen = ChooseAmong(client.Value.Rank < share ? updated : old);
+        return chosen is { HasFailedLately: false } ? chosen : null;
     }
 
-    private Backend? Choose()
+    private Backend? ChooseByAffinity(ulong key) =>
+        _backends.Where(backend => !backend.HasFailedLately).MaxBy(backend => Affinity.Score(key, backend.AffinityKey));
+
+    private Backend? ChooseAmong(Backend[] backends)
     {
-        var backends = _backends;
         long first = Interlocked.Increment(ref _turn);
         Backend? best = null;
         for (int offset = 0; offset < backends.Length; offset++)
@@ -105,4 +123,6 @@ internal sealed class BackendPool(TimeProvider time)
 
         return best;
     }
+
+    private sealed record Versions(Backend[] Old, Backend[] Updated);
 }

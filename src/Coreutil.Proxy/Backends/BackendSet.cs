@@ -13,6 +13,8 @@ internal sealed class BackendSet(Action<string> log, TimeProvider time)
 
     public string[] Drained => Find(backend => backend.Drain.IsDone);
 
+    public string[] Settled => Find(backend => backend.Drain.IsSettled);
+
     public string[] Unreachable => Find(backend => backend.HasFailedLately);
 
     public void Replace(ProxyTable table)
@@ -23,7 +25,7 @@ internal sealed class BackendSet(Action<string> log, TimeProvider time)
             _ = _backends[withdrawn].CloseIfDeadAsync();
         }
 
-        var endpoints = serving.Union(table.Stopping.Keys).Union(Find(backend => backend.HasClients));
+        var endpoints = serving.Union(table.Stopping.Keys).Union(table.Lingering).Union(Find(backend => backend.HasClients));
         _backends = endpoints.ToDictionary(name => name, name => _backends.GetValueOrDefault(name) ?? new(name, log, time));
         _serving = serving;
         foreach (var (endpoint, backend) in _backends)
@@ -32,6 +34,10 @@ internal sealed class BackendSet(Action<string> log, TimeProvider time)
             if (table.Stopping.TryGetValue(endpoint, out var streamTimeout))
             {
                 backend.Drain.Begin(streamTimeout);
+            }
+            else if (table.Lingering.Contains(endpoint))
+            {
+                backend.Drain.Linger();
             }
             else
             {

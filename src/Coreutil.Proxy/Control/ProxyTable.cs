@@ -14,7 +14,16 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
     /// <summary>The networks whose forwarded headers count.</summary>
     public string[] TrustedProxies { get => field ?? []; init; }
 
+    /// <summary>A trusted proxy may begin its connections with the PROXY protocol.</summary>
+    public bool AcceptsProxyProtocol { get; init; }
+
     public bool LogsRequests { get; init; }
+
+    /// <summary>Load balancers should choose another ingress. This one still serves.</summary>
+    public bool IsDrained { get; init; }
+
+    /// <summary>The instances that will stop, and take new requests until their present ones have ended.</summary>
+    public string[] Lingering { get => field ?? []; init; }
 
     /// <summary>The instances that are about to stop, each with the time after which its event streams and WebSockets end.</summary>
     public Dictionary<string, TimeSpan> Stopping { get => field ?? []; init; }
@@ -42,6 +51,9 @@ public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, str
 
     public bool HasAffinity { get; init; }
 
+    /// <summary>During a deployment: the instances that have the new version.</summary>
+    public string[] Updated { get => field ?? []; init; }
+
     public ProxyHeader[] Headers { get => field ?? []; init; }
 
     [JsonIgnore]
@@ -63,6 +75,9 @@ public sealed record ProxyHeader(string Name, string Value);
 /// <param name="Address">Null: both addresses of localhost.</param>
 public sealed record ProxyPort(int Port, string[] Endpoints, string? Address = null)
 {
+    /// <summary>fleetd tests the way from a container with this source port. Such a connection reaches no instance.</summary>
+    public const int OfProbes = 9;
+
     /// <inheritdoc cref="ProxyRoute.IsDraining"/>
     public bool IsDraining { get; init; }
 
@@ -78,9 +93,26 @@ public sealed record ProxyRequest(ProxyTable? Table = null, bool WithMetrics = f
 /// <param name="Milliseconds">The sum of the durations.</param>
 public sealed record RouteTotals(string Route, long Requests, long Errors, long Milliseconds, bool HasInstance)
 {
-    public RouteTotals Since(RouteTotals earlier) =>
-        new(Route, Requests - earlier.Requests, Errors - earlier.Errors, Milliseconds - earlier.Milliseconds, HasInstance);
+    /// <summary>Null from a proxy before 0.6.0.</summary>
+    public VisitTotals[]? Visits { get; init; }
+
+    /// <summary>The instances that get requests now.</summary>
+    public string[] Endpoints { get => field ?? []; init; }
+
+    public RouteTotals Since(RouteTotals earlier) => this with
+    {
+        Requests = Requests - earlier.Requests,
+        Errors = Errors - earlier.Errors,
+        Milliseconds = Milliseconds - earlier.Milliseconds,
+    };
 }
+
+/// <summary>What the visitors of one instance have got since the last request for totals.</summary>
+/// <param name="Endpoint">Empty for the visits that have reached no instance.</param>
+/// <param name="ArePages">A browser has asked for a page, and not for a file or an API.</param>
+/// <param name="Failed">The visitor has got an error or a part of the response, or has given up on a page.</param>
+/// <param name="Unanswered">The visit hangs or was abandoned, which also a long poll does.</param>
+public sealed record VisitTotals(string Endpoint, bool ArePages, long Succeeded, long Failed, long Unanswered);
 
 /// <param name="Name">The name that the proxy was started with.</param>
 /// <param name="Process">Changes when another process answers, which may lack the table.</param>
@@ -89,6 +121,9 @@ public sealed record ProxyStatus(string Name, int Process, Dictionary<string, st
 {
     /// <summary>Those of <see cref="ProxyTable.Stopping"/> that have no request under way.</summary>
     public string[] Drained { get => field ?? []; init; }
+
+    /// <summary>Those of <see cref="ProxyTable.Lingering"/> whose older requests have ended.</summary>
+    public string[] Settled { get => field ?? []; init; }
 
     /// <summary>The instances that have not accepted a connection in the last seconds.</summary>
     public string[] Unreachable { get => field ?? []; init; }

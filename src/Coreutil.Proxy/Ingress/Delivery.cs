@@ -9,7 +9,7 @@ namespace Coreutil.Proxy.Ingress;
 /// Brings one request to an instance, and holds the connection until the response has ended. It chooses the instance below YARP, which
 /// sends each request only once.
 /// </summary>
-internal sealed class Delivery(HttpContext http, BackendPool pool, string target, ulong? affinity) : HttpMessageHandler
+internal sealed class Delivery(HttpContext http, BackendPool pool, string target, PoolClient visitor) : HttpMessageHandler
 {
     private bool _hasBody;
     private bool _isRepeatable;
@@ -18,9 +18,14 @@ internal sealed class Delivery(HttpContext http, BackendPool pool, string target
 
     // The drain that waits for this request. Null for a stream.
     private BackendDrain? _drain;
+    private long _numberInDrain;
 
     /// <summary>The instance of the latest attempt.</summary>
     public Backend? Backend { get; private set; }
+
+    public bool HasResponse { get; private set; }
+
+    public bool IsStream { get; private set; }
 
     /// <summary>The request and the response have both passed without an error.</summary>
     public bool IsComplete { get; set; }
@@ -29,6 +34,7 @@ internal sealed class Delivery(HttpContext http, BackendPool pool, string target
     public BackendDrain BecomeStream()
     {
         CountIn(drain: null);
+        IsStream = true;
         return Backend!.Drain;
     }
 
@@ -37,7 +43,7 @@ internal sealed class Delivery(HttpContext http, BackendPool pool, string target
         Upgrades.Offer(http, request);
         _hasBody = request.Content is not null && http.Features.GetRequiredFeature<IHttpRequestBodyDetectionFeature>().CanHaveBody;
         _isRepeatable = ReuseRules.IsRepeatable(request.Method, _hasBody);
-        return pool.UseAsync(backend => SendToAsync(backend, request, cancellationToken), affinity, cancellationToken);
+        return pool.UseAsync(backend => SendToAsync(backend, request, cancellationToken), visitor, cancellationToken);
     }
 
     protected override void Dispose(bool disposing)
@@ -76,6 +82,7 @@ internal sealed class Delivery(HttpContext http, BackendPool pool, string target
             response = await client.SendAsync(request, cancel);
         }
 
+        HasResponse = true;
         client.OnResponse(response);
         _reuse = ReuseRules.After(request.Method, _hasBody, response, client.HasEarlyResponse);
         return response;
@@ -90,8 +97,8 @@ internal sealed class Delivery(HttpContext http, BackendPool pool, string target
 
     private void CountIn(BackendDrain? drain)
     {
-        drain?.CountRequests(+1);
-        _drain?.CountRequests(-1);
-        _drain = drain;
+        long number = drain?.Enter() ?? 0;
+        _drain?.Leave(_numberInDrain);
+        (_drain, _numberInDrain) = (drain, number);
     }
 }

@@ -29,7 +29,7 @@ internal static class ForwardedHeaders
         headers[RealIp] = client.ToString();
         headers.TryAdd("X-Forwarded-Host", headers.Host);
         headers.TryAdd(Proto, request.Scheme);
-        return (client, request.IsHttps || headers[Proto] == "https");
+        return (client, request.IsHttps || headers[Proto] is ["https" or "wss"]);
     }
 
     private static void RemoveAll(IHeaderDictionary headers)

@@ -44,22 +44,24 @@ internal sealed class Forwarder : IDisposable
     /// <summary>A failure is left in the request's <see cref="IForwarderErrorFeature"/>.</summary>
     public Task SendAsync(HttpContext http, ServedRoute route, IPAddress client)
     {
-        ulong? affinity = route.Rule.HasAffinity ? Affinity.KeyOf($"{ClientCounts.ClientOf(client)}") : null;
-        return route.Rule.Compresses ? CompressAsync(http, route, affinity) : ForwardAsync(http, route, affinity);
+        var visitor = new PoolClient(ClientCounts.ClientOf(client), http.Request.Headers.UserAgent.ToString(), route.Rule.HasAffinity);
+        return route.Rule.Compresses ? CompressAsync(http, route, visitor) : ForwardAsync(http, route, visitor);
     }
 
     public void Dispose() => _services.Dispose();
 
-    private Task CompressAsync(HttpContext http, ServedRoute route, ulong? affinity) =>
-        _compression.RunAsync(http, () => ForwardAsync(http, route, affinity));
+    private Task CompressAsync(HttpContext http, ServedRoute route, PoolClient visitor) =>
+        _compression.RunAsync(http, () => ForwardAsync(http, route, visitor));
 
-    private async Task ForwardAsync(HttpContext http, ServedRoute route, ulong? affinity)
+    private async Task ForwardAsync(HttpContext http, ServedRoute route, PoolClient visitor)
     {
         Upgrades.Prepare(http.Request);
-        var delivery = new Delivery(http, route.Pool, TargetOf(http), affinity);
+        var delivery = new Delivery(http, route.Pool, TargetOf(http), visitor);
         using var client = new HttpMessageInvoker(delivery, disposeHandler: true);
         using var exchange = new Exchange(http, route, delivery);
+        var visit = route.Counts.Visits.Begin(http.Request, delivery);
         await _yarp.SendAsync(http, Exchange.Unchosen.OriginalString, client, _config, exchange);
+        route.Counts.Visits.End(visit, http);
 
         // YARP's result lacks an error that the exchange has found.
         delivery.IsComplete = http.GetForwarderErrorFeature() is null;

@@ -12,9 +12,19 @@ namespace Coreutil.Proxy.Ingress;
 /// <summary>Answers one request of a client: a challenge, a redirect, a refusal, or the answer of an instance.</summary>
 internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<string> log, TimeProvider time)
 {
+    public const string ReadyPath = "/.well-known/fleet/ready";
+
     private const string ChallengePath = "/.well-known/acme-challenge/";
     private const int UsualHttpsPort = 443;
     private readonly PasswordGate _gate = new(time);
+
+    /// <param name="obstacle">Null if the ingress is ready.</param>
+    public static Task TellReadinessAsync(HttpContext http, string? obstacle)
+    {
+        http.Response.Headers.CacheControl = "no-store";
+        int status = obstacle is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
+        return WriteAsync(http, status, obstacle ?? "Ready.\n");
+    }
 
     public async Task AnswerAsync(HttpContext http, RouteIndex index)
     {
@@ -30,6 +40,10 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         if (route is not { Rule.GetsChallenges: true } && FindKeyAuthorization(request, index) is { } authorization)
         {
             await WriteAsync(http, StatusCodes.Status200OK, authorization);
+        }
+        else if (route is null && request.Path.Value == ReadyPath)
+        {
+            await TellReadinessAsync(http, index.Table.IsDrained ? "This machine is drained.\n" : null);
         }
         else if (route is null || !BeginsWith(Forwarder.TargetOf(http), route.Rule.Prefix))
         {
@@ -125,11 +139,8 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
 
     private static Task RefuseAsync(HttpContext http, ServedRoute route, int status, string text)
     {
+        http.Response.StatusCode = status;
         route.SetHeaders(http.Response);
-
-        // A lifetime in RouteHeader= is meant for the program's responses, and would make an outage last in the caches.
-        http.Response.Headers.CacheControl = default;
-        http.Response.Headers.Expires = default;
         return WriteAsync(http, status, text);
     }
 

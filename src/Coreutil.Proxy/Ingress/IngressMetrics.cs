@@ -4,11 +4,13 @@ using Coreutil.Proxy.Control;
 namespace Coreutil.Proxy.Ingress;
 
 /// <summary>The requests of one route.</summary>
-internal sealed class RouteCounts
+internal sealed class RouteCounts(TimeProvider time)
 {
     public const int StatusClasses = 5;
     private readonly long[] _requests = new long[StatusClasses + 1];
     private long _ticks;
+
+    public VisitCounts Visits { get; } = new(time);
 
     public TimeSpan Duration => TimeSpan.FromTicks(_ticks);
 
@@ -31,7 +33,11 @@ internal static class IngressMetrics
     public static RouteTotals TotalsOf(ServedRoute route)
     {
         long[] byClass = [.. Enumerable.Range(1, RouteCounts.StatusClasses).Select(route.Counts.Of)];
-        return new(route.Name, byClass.Sum(), byClass[^1], (long)route.Counts.Duration.TotalMilliseconds, route.Pool.Count > 0);
+        return new(route.Name, byClass.Sum(), byClass[^1], (long)route.Counts.Duration.TotalMilliseconds, route.Pool.Count > 0)
+        {
+            Visits = route.Counts.Visits.Take(),
+            Endpoints = route.Rule.Instances,
+        };
     }
 
     public static string Write(ServedRoute[] routes, ClientCounts clients)

@@ -16,7 +16,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace Coreutil.Proxy.Ingress;
 
-/// <summary>Serves <c>Route=</c> on a port for HTTP and one for HTTPS. Connections wait in their queues until the first table.</summary>
+/// <summary>Serves <c>Route=</c> on a port for HTTP and one for HTTPS. Visitors wait for the first table.</summary>
 /// <param name="stop">Ends the accepting. Open connections continue.</param>
 internal sealed class IngressServer(
     Socket http, Socket https, IngressLimits limits, Action<string> log, TimeProvider time, CancellationToken stop) : IAsyncDisposable
@@ -24,6 +24,9 @@ internal sealed class IngressServer(
     /// <summary>Kestrel closes an idle connection at once, though a request may be on its way. So busy clients leave first.</summary>
     private static readonly TimeSpan _farewell = TimeSpan.FromSeconds(5);
 
+    private static readonly byte[] _readyRequest = Encoding.ASCII.GetBytes($"GET {IngressHandler.ReadyPath} ");
+
+    private readonly TaskCompletionSource _firstTable = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Forwarder _forwarder = new(limits.SilenceTimeout);
     private readonly ClientCounts _clients = new(limits);
     private readonly Lazy<SslStreamCertificateContext> _selfSigned = new(() => HostCertificate.CreateSelfSigned(time.GetUtcNow()));
@@ -31,9 +34,15 @@ internal sealed class IngressServer(
     private HttpServer? _server;
     private long _closedAt;
 
-    public async Task ApplyAsync(ProxyTable table, BackendSet backends)
+    public Task ApplyAsync(ProxyTable table, BackendSet backends)
     {
         _index = new(table, _index, backends, time);
+        _firstTable.TrySetResult();
+        return StartAsync();
+    }
+
+    public async Task StartAsync()
+    {
         if (_server is null)
         {
             var handler = new IngressHandler(_forwarder, ((IPEndPoint)https.LocalEndPoint!).Port, log, time);
@@ -76,7 +85,13 @@ internal sealed class IngressServer(
             request.Response.Headers.Connection = "close";
         }
 
-        return handler.AnswerAsync(request, _index!);
+        if (_index is not { } index)
+        {
+            request.Response.Headers.Connection = "close";
+            return IngressHandler.TellReadinessAsync(request, "This ingress has no routes yet.\n");
+        }
+
+        return handler.AnswerAsync(request, index);
     }
 
     private void Configure(KestrelServerOptions kestrel)
@@ -115,22 +130,68 @@ internal sealed class IngressServer(
 #pragma warning restore CA5398
         });
 
+    /// <summary>A connection counts for its peer until its client is known, so that the limits also hold for silent ones.</summary>
     private async Task AdmitAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        var address = ClientCounts.Unmap(((IPEndPoint)connection.RemoteEndPoint!).Address);
-        if (!_clients.TryEnter(address, _index!.Trusts(address)))
+        bool isKnown = _index is { Table.AcceptsProxyProtocol: false };
+        if (!isKnown)
+        {
+            await CountAsync(connection, async () => isKnown = await TryFindClientAsync(connection));
+        }
+
+        if (isKnown)
+        {
+            ClientPace.Watch(connection, limits);
+            await CountAsync(connection, () => next(connection));
+        }
+    }
+
+    private async Task CountAsync(ConnectionContext connection, Func<Task> serve)
+    {
+        var address = AddressOf(connection);
+        if (!_clients.TryEnter(address, _index?.Trusts(address) == true))
         {
             return;
         }
 
         try
         {
-            ClientPace.Watch(connection, limits);
-            await next(connection);
+            await serve();
         }
         finally
         {
             _clients.Leave(address);
         }
     }
+
+    /// <summary>Waits for the table, and puts the client of a load balancer in its place. False: the connection is of no use.</summary>
+    private async Task<bool> TryFindClientAsync(ConnectionContext connection)
+    {
+        var input = connection.Transport.Input;
+        using var late = new CancellationTokenSource(limits.IdleTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, connection.ConnectionClosed);
+        try
+        {
+            if (_index is null && await input.BeginsWithAsync(_readyRequest, late.Token))
+            {
+                return true;
+            }
+
+            await _firstTable.Task.WaitAsync(either.Token);
+            bool mayNameClient = _index!.Table.AcceptsProxyProtocol && _index.Trusts(AddressOf(connection));
+            if (mayNameClient && await ProxyProtocol.ReadAsync(input, late.Token) is { } client)
+            {
+                connection.RemoteEndPoint = new IPEndPoint(client, port: 0);
+            }
+
+            return true;
+        }
+        catch (Exception ended) when (ended is IOException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    private static IPAddress AddressOf(ConnectionContext connection) =>
+        ClientCounts.Unmap(((IPEndPoint)connection.RemoteEndPoint!).Address);
 }

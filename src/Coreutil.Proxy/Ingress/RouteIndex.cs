@@ -38,7 +38,7 @@ internal sealed class RouteIndex
 
         ServedRoute Serve(ProxyRoute rule)
         {
-            var route = known.GetValueOrDefault(rule.Host + rule.Prefix) ?? new(rule, new(time), new());
+            var route = known.GetValueOrDefault(rule.Host + rule.Prefix) ?? new(rule, new(time), new(time));
             var pool = route.Pool;
             if (rule.Guard is not null && route.Rule.Guard is null)
             {
@@ -48,7 +48,7 @@ internal sealed class RouteIndex
                 pool = new(time);
             }
 
-            pool.Replace(backends.Select(rule.Instances), rule.IsDraining);
+            pool.Replace(backends.Select(rule.Instances), rule.IsDraining, backends.Select(rule.Updated));
             return new(rule, pool, route.Counts);
         }
     }

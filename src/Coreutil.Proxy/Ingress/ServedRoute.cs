@@ -19,21 +19,24 @@ internal sealed class ServedRoute(ProxyRoute rule, BackendPool pool, RouteCounts
     /// <summary>Null if the route has no password.</summary>
     public UserList? Users => rule.Guard is null ? null : field ??= new(rule.Guard.Users);
 
+    private ProxyHeader[] HeadersOfErrors => field ??= Array.FindAll(rule.Headers, header => !CacheHeaders.GivesLifetime(header));
+
     private LoosePath LoosePrefix => field ??= new(rule.Prefix);
 
     /// <summary>True if a program could take the path for one of this route, although the ingress has chosen another route.</summary>
     public bool MayBeMeant(LoosePath path, ServedRoute chosen) =>
         path.MayLeadAnywhere || (path.StartsWith(LoosePrefix) && LoosePrefix.StartsWith(chosen.LoosePrefix));
 
-    /// <summary>Replaces the program's headers of the same names.</summary>
+    /// <summary>Replaces the program's headers of the same names. An error gets no lifetime, because it would outlast its cause.</summary>
     public void SetHeaders(HttpResponse response)
     {
-        foreach (var header in rule.Headers)
+        var headers = response.StatusCode >= StatusCodes.Status400BadRequest ? HeadersOfErrors : rule.Headers;
+        foreach (var header in headers)
         {
             response.Headers.Remove(header.Name);
         }
 
-        foreach (var header in rule.Headers)
+        foreach (var header in headers)
         {
             response.Headers.Append(header.Name, header.Value);
         }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Coreutil.Core.Tasks;
 using Coreutil.Proxy.Backends;
 using Coreutil.Proxy.Control;
 using Coreutil.Proxy.Sockets;
@@ -84,7 +85,15 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
         Interlocked.Increment(ref _connections);
         try
         {
-            if (!await _callers.AdmitsAsync((IPEndPoint)client.RemoteEndPoint!))
+            var caller = (IPEndPoint)client.RemoteEndPoint!;
+            if (caller.Port == ProxyPort.OfProbes)
+            {
+                // The prober resets the connection. An orderly end would block its fixed port for a minute.
+                await client.ReceiveAsync(new byte[1]).WaitAsync(BackendPool.Timeout, time).EndAsync();
+                return;
+            }
+
+            if (!await _callers.AdmitsAsync(caller))
             {
                 return;
             }

@@ -25,6 +25,7 @@ internal sealed class PasswordGate(TimeProvider time)
             if (await AcceptsAsync(http, lists, source))
             {
                 http.Request.Headers.Authorization = default;
+                http.Response.OnStarting(KeepFromSharedCaches, http.Response);
                 return null;
             }
         }
@@ -35,6 +36,13 @@ internal sealed class PasswordGate(TimeProvider time)
 
         http.Response.Headers.WWWAuthenticate = "Basic realm=\"restricted\", charset=\"UTF-8\"";
         return (StatusCodes.Status401Unauthorized, "This address needs a password.\n");
+    }
+
+    /// <summary>The program sees no login, so it may call its response public.</summary>
+    private static Task KeepFromSharedCaches(object response)
+    {
+        CacheHeaders.MakePrivate(((HttpResponse)response).Headers);
+        return Task.CompletedTask;
     }
 
     private static string[] ReadLogin(HttpRequest request)

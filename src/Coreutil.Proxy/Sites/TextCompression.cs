@@ -28,9 +28,13 @@ internal sealed class TextCompression : IResponseCompressionProvider
         new("gzip", output => new GZipStream(output, new ZLibCompressionOptions { CompressionLevel = GzipLevel }, true)),
     ];
 
+    // Recent strong tags that were sent as weak ones, each at the place of its hash. A forgotten one costs one whole response.
+    private readonly string?[] _weakened = new string?[4096];
+
     /// <summary>Compresses what <paramref name="respond"/> writes. Each write is sent at once, so no stream is held back.</summary>
     public Task RunAsync(HttpContext http, Func<Task> respond)
     {
+        RestoreTag(http);
         return new ResponseCompressionMiddleware(RespondUnbuffered, this).Invoke(http);
 
         Task RespondUnbuffered(HttpContext wrapped)
@@ -52,7 +56,8 @@ internal sealed class TextCompression : IResponseCompressionProvider
             headers.Append(HeaderNames.Vary, HeaderNames.AcceptEncoding);
         }
 
-        if (headers.ETag is [['"', ..] tag] && http.Request.Headers.IfNoneMatch.ToString().Contains($"W/{tag}", StringComparison.Ordinal))
+        string asked = $"{http.Items[HeaderNames.IfNoneMatch] ?? http.Request.Headers.IfNoneMatch}";
+        if (headers.ETag is [['"', ..] tag] && asked.Contains($"W/{tag}", StringComparison.Ordinal))
         {
             headers.ETag = $"W/{tag}";
         }
@@ -89,13 +94,17 @@ internal sealed class TextCompression : IResponseCompressionProvider
             return false;
         }
 
-        // Ranges and a strong tag refer to the program's bytes, so a resumed download would mix both forms (RFC 9110, 8.8.1).
+        // Ranges, digests and a strong tag refer to the program's bytes, so a resumed download would mix both forms (RFC 9110, 8.8.1).
         if (GetCompressionProvider(context) is not null)
         {
             response.Headers.AcceptRanges = default;
+            response.Headers.Remove("Content-Digest");
+            response.Headers.Remove("Repr-Digest");
+            response.Headers.Remove("Digest");
             if (response.Headers.ETag is [['"', ..] tag])
             {
                 response.Headers.ETag = $"W/{tag}";
+                _weakened[PlaceOf(tag)] = tag;
             }
         }
 
@@ -119,6 +128,18 @@ internal sealed class TextCompression : IResponseCompressionProvider
 
         return _otherTexts.Contains(type) || type.Split('+') is [_, "json" or "xml"];
     }
+
+    /// <summary>Gives the program its own tag back, because some compare it exactly. A tag that it has made weak itself stays so.</summary>
+    private void RestoreTag(HttpContext http)
+    {
+        if (http.Request.Headers.IfNoneMatch is [['W', '/', .. var tag] asked] && _weakened[PlaceOf(tag)] == tag)
+        {
+            http.Items[HeaderNames.IfNoneMatch] = asked;
+            http.Request.Headers.IfNoneMatch = tag;
+        }
+    }
+
+    private int PlaceOf(string tag) => tag.GetHashCode(StringComparison.Ordinal) & (_weakened.Length - 1);
 
     private sealed record Coding(string EncodingName, Func<Stream, Stream> Create) : ICompressionProvider
     {

@@ -31,6 +31,12 @@ public sealed partial class UserList
 
     public bool IsEmpty => _passwords.Count == 0;
 
+    /// <summary>A user whose plain password can only have been meant as a hash, or null.</summary>
+    public string? UserWithForeignHash => FindPlainUser(ForeignHash());
+
+    /// <summary>A user whose plain password may have been meant as a hash, or null.</summary>
+    public string? UserWithPossibleHash => FindPlainUser(PossibleHash());
+
     public bool HasBlankAtColon => _passwords.Any(login => char.IsWhiteSpace(login.Key[^1]) || char.IsWhiteSpace(login.Value[0]));
 
     /// <param name="source">The client's address, by which its wrong guesses are counted.</param>
@@ -60,6 +66,26 @@ public sealed partial class UserList
 
     [GeneratedRegex(@"\A(\$(2[a-z]?|apr1|[156y]|argon2[a-z]*)\$|\{S?SHA\})")]
     private static partial Regex AnyHash();
+
+    /// <summary>
+    /// A whole hash of crypt(5), LDAP or Django, also after a blank or a quote, and bcrypt in base64 as older Caddys print it.
+    /// </summary>
+    [GeneratedRegex("""
+        \A[\s"']*(
+            \$(2[abxy]|apr1|[1567PH]|g?y|sha1|scrypt|argon2[id]+|pbkdf2[\w-]*)\$\S{22,}
+            | \{(S?SHA\d*|S?MD5|CRYPT)\}\S{13,}
+            | pbkdf2_sha\d+\$\d+\$\S{22,}
+            | JDJ[hi5]JD[A-Za-z0-9+/]{74}
+        )
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex ForeignHash();
+
+    /// <summary>The forms of <c>htpasswd -d</c>, whose last character has only four bits, of htdigest, and of nginx's schemes.</summary>
+    [GeneratedRegex(@"\A((?=.*[A-Z])[./A-Za-z0-9]{12}[.26AEIMQUYcgkosw]|.+:[0-9a-f]{32}|\{[A-Z0-9]+\}.+)\z")]
+    private static partial Regex PossibleHash();
+
+    private string? FindPlainUser(Regex form) =>
+        _passwords.FirstOrDefault(one => form.IsMatch(one.Value) && !Bcrypt().IsMatch(one.Value)).Key;
 
     /// <summary>Returns what is wrong with the line, or null.</summary>
     private string? Add(string line)

@@ -33,6 +33,7 @@ internal sealed unsafe class EnteredProcess
         ulong validCapabilities = Differs("ns/user") ? 0 : Capabilities.All;
         JoinControlGroups();
         CopyLimits();
+        OomScore.TrySet(Environment.ProcessId, OomScore.Of(_pid));
         EnterNamespaces();
         LibC.SetFileMask(Convert.ToUInt32(_status.Values("Umask").FirstOrDefault("022"), 8));
         if (LibC.GetUser() == 0)

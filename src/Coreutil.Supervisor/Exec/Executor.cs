@@ -132,7 +132,7 @@ public static unsafe class Executor
             return (stream, what);
         }
 
-        if (spec.Network is { } network && !PrivateNetwork.TryJoin(network))
+        if (spec.Network is { } network && !NetworkNamespace.TryJoin(network))
         {
             return (ExitCodeNames.Network, $"cannot join the network of the service (PrivateNetwork=): {LastError()}");
         }

@@ -29,11 +29,6 @@ internal sealed unsafe class PrivateNetwork
         }
     }
 
-    /// <summary>Moves the calling thread, and the program that it executes, into the network.</summary>
-    public static bool TryJoin(string path) =>
-        LibC.Open(path, LibC.OpenRead | LibC.OpenCloseOnExec, 0) is >= 0 and var network
-        && LibC.SystemCall(Abi.Current.SetNamespaceCall, network, NewNetwork, 0, 0) == 0;
-
     private static int? Find(IEnumerable<int> members)
     {
         string? own = new FileInfo("/proc/self/ns/net").LinkTarget;

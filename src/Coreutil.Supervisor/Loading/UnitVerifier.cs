@@ -10,6 +10,12 @@ public sealed record UnitProblem(int Line, int Column, string What)
     /// <summary>The unit runs all the same, so the file passes a verification.</summary>
     public bool IsAdvice { get; init; }
 
+    /// <summary>systemd does not know the setting or its section.</summary>
+    public bool IsUnknown { get; init; }
+
+    /// <summary>The line is an <c>OnCalendar=</c> that systemd ignores, and that unitd and fleet can read.</summary>
+    public bool IsLenientCalendar { get; init; }
+
     public override string ToString() => $"{Line}:{Column}: {What}";
 }
 
@@ -49,7 +55,12 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
 
         foreach (var placed in content.Options)
         {
-            problems.AddRange(Problems(name, placed.Option).Select(what => new UnitProblem(placed.Line, placed.Column, what)));
+            problems.AddRange(Problems(name, placed.Option).Select(what => new UnitProblem(placed.Line, placed.Column, what)
+            {
+                IsUnknown = KnownSettings.Problem(placed.Option) is not null,
+                IsLenientCalendar = placed.Option.Name == "OnCalendar"
+                    && _rules.FaultsOf(name, placed.Option).Any(fault => fault.Effect == FaultEffect.Kept),
+            }));
         }
 
         // A problem of the whole section is reported at its first line. Problems of single lines are reported above.

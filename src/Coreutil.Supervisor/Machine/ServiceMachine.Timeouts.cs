@@ -13,6 +13,7 @@ public sealed partial class ServiceMachine
         {
             case ServiceState.AutoRestart:
                 RestartCount++;
+                IsRestartClean = Result == ServiceResult.Success;
                 _actions.Add(new ServiceAction.Report($"Scheduled restart job, restart counter is at {RestartCount}."));
                 _actions.Add(new ServiceAction.RequestRestart());
                 break;

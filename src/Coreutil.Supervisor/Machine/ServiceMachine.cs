@@ -42,6 +42,9 @@ public sealed partial class ServiceMachine(ServiceSettings settings)
 
     public int RestartCount { get; private set; }
 
+    /// <summary>The last automatic restart has followed a success.</summary>
+    public bool IsRestartClean { get; private set; }
+
     /// <summary>The time when the service last entered or left the active states.</summary>
     public DateTimeOffset ChangedAt { get; private set; }
 

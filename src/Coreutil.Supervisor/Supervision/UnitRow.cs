@@ -15,6 +15,9 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
     /// <summary>The number of automatic restarts of a service. Zero for other units.</summary>
     public int Restarts { get; init; }
 
+    /// <inheritdoc cref="UnitState.IsRestartClean"/>
+    public bool IsRestartClean { get; init; }
+
     /// <summary>Null in the answers of d8eabb7 and caacb7b.</summary>
     public StartResult? LastStart { get; init; }
 
@@ -34,6 +37,7 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
         return new(name, state.LoadState, state.ActiveState, state.SubState, unit?.Definition.Description ?? name, job?.Kind.ToString().ToLowerInvariant() ?? "")
         {
             Restarts = (unit as ProcessUnit)?.RestartCount ?? 0,
+            IsRestartClean = unit is ProcessUnit { IsRestartClean: true },
             LastStart = unit?.LastStart ?? StartResult.Pending,
             WasSkipped = unit is { WasSkipped: true },
             Run = unit is ProcessUnit service ? new(service.Times.InactiveExit?.Time, service.MainExit?.ShellCode ?? 0) : null,

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Threading.Channels;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Jobs;
@@ -105,6 +106,7 @@ public sealed partial class UnitSupervisor : IDisposable
             Children = watchChildren(_descriptors),
             Output = _output,
             Commands = new CommandSpecs(options.StateDirectory, baseEnvironment, options.OpenFiles),
+            OomScoreOf = path => OomScore.OfUnit(isOfFleet: Path.GetDirectoryName(path) == options.LoadedUnits),
             Time = time,
             StateDirectory = options.StateDirectory,
             Journals = _journals,

@@ -68,6 +68,8 @@ public abstract partial class ProcessUnit : SupervisedUnit
 
     public int RestartCount => _machine.RestartCount;
 
+    public bool IsRestartClean => RestartCount > 0 && _machine.IsRestartClean;
+
     public string StatusText => _machine.StatusText;
 
     public ServiceState Stage => _machine.State;
@@ -365,6 +367,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
             (int Descriptor, string Name)[] sockets = isMain ? [.. _host.Sockets().SelectMany(socket => socket.SocketsFor(Name))] : [];
             bool isReported = isMain && _machine.Settings.Type == ServiceType.Exec;
             var spec = _host.Commands.SpecOf(run.Command, Definition.Context, CircumstancesOf(run.Role, [.. sockets.Select(socket => socket.Name)], limited));
+            spec = spec with { OomScoreAdjust = spec.OomScoreAdjust ?? _host.OomScoreOf(Definition.Path) };
             bool isIdle = run.Role == ProcessRole.Main && _machine.Settings.Type == ServiceType.Idle;
             int[] passed = [.. sockets.Select(socket => socket.Descriptor), .. isIdle ? (int[])[_host.Idle.Join()] : []];
             Action<bool>? onExecuted = isReported ? isDone => _host.Post(() => OnExecuted(isDone)) : null;

@@ -14,6 +14,9 @@ public sealed record ServiceHost
 
     public required CommandSpecs Commands { get; init; }
 
+    /// <summary>Returns the default of <c>OOMScoreAdjust=</c> for the path of a unit's file. Null: the unit inherits unitd's.</summary>
+    public required Func<string?, int?> OomScoreOf { get; init; }
+
     public required TimeProvider Time { get; init; }
 
     public required string StateDirectory { get; init; }

@@ -50,6 +50,13 @@ public sealed class SystemdManagerCalls(SystemdBus bus)
 
     public Task StopAsync(string name, CancellationToken cancel) => bus.CallManagerAsync("StopUnit", [name, "replace"], cancel);
 
+    /// <summary>Lets a stop that waits for its turn begin now. systemd merges it into the present job, also in a shutdown.</summary>
+    public Task StopOutOfTurnAsync(string name, CancellationToken cancel) =>
+        bus.CallManagerAsync("StopUnit", [name, "ignore-dependencies"], cancel);
+
+    public Task<List<(string Unit, bool IsRunning)>> ListJobsAsync(CancellationToken cancel) =>
+        bus.CallManagerAsync("ListJobs", [], ReadJobs, cancel);
+
     public Task ResetFailedAsync(string name, CancellationToken cancel) => bus.CallManagerAsync("ResetFailedUnit", [name], cancel);
 
     /// <summary>Returns 0 for a systemd before 256, which does not count them.</summary>
@@ -103,6 +110,25 @@ public sealed class SystemdManagerCalls(SystemdBus bus)
         {
             return [];
         }
+    }
+
+    private static List<(string Unit, bool IsRunning)> ReadJobs(Message reply, object? state)
+    {
+        var reader = reply.GetBodyReader();
+        var jobs = new List<(string, bool)>();
+        var end = reader.ReadArrayStart(DBusType.Struct);
+        while (reader.HasNext(end))
+        {
+            reader.AlignStruct();
+            reader.ReadUInt32();
+            string unit = reader.ReadString();
+            reader.ReadString();
+            jobs.Add((unit, reader.ReadString() == "running"));
+            reader.ReadObjectPathAsString();
+            reader.ReadObjectPathAsString();
+        }
+
+        return jobs;
     }
 
     private static List<int> ReadProcesses(Message reply, object? state)

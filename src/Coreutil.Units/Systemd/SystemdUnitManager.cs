@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Core.Linux;
 using Coreutil.Units.Files;
 using Tmds.DBus.Protocol;
 
@@ -13,6 +14,9 @@ public sealed record SystemdOptions
 
     /// <summary>True for the manager of the current user. False for the manager of the machine.</summary>
     public bool IsUser { get; init; }
+
+    /// <summary>The <c>OOMScoreAdjust=</c> of the services that set none. Null: systemd's default.</summary>
+    public int? OomScore { get; init; }
 
     /// <summary>Reads an environment variable with a bus address.</summary>
     public required Func<string, string?> Variable { get; init; }
@@ -31,10 +35,15 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private readonly StartResults _starts;
     private readonly SystemdRuns _runs;
     private readonly SystemdEnds _ends;
+    private readonly OomDropIns _dropIns;
+    private bool _isHostStopping;
     private TaskCompletionSource _changed = NewSignal();
 
     // By object path, with the last count of restarts that systemd reported. A unit is watched from its first read until it is unloaded.
     private readonly ConcurrentDictionary<string, (string Name, int Restarts)> _watched = new(StringComparer.Ordinal);
+
+    // For each watched service: whether it has failed since its last restart, and whether the run before that one has ended well.
+    private readonly ConcurrentDictionary<string, (bool HasFailed, bool WasClean)> _results = new(StringComparer.Ordinal);
 
     // For each watched unit: the time of its last change of state, and its job.
     private readonly ConcurrentDictionary<string, (ulong Time, uint Job)> _lastChanges = new(StringComparer.Ordinal);
@@ -48,6 +57,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         _calls = new SystemdManagerCalls(_bus);
         _runs = new(_bus, options, time);
         _ends = new(_bus, options);
+        _dropIns = new(options);
     }
 
     /// <summary>Known after <see cref="PingAsync"/>. It cannot change afterwards, because a soft reboot ends this process.</summary>
@@ -79,6 +89,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
             {
                 throw new SystemdException($"{name} has an [Install] section that installs nothing");
             }
+
+            _dropIns.Write(name, normalisedText);
         }
         catch (SystemdException)
         {
@@ -93,6 +105,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         await IgnoreUnknownAsync(() => _calls.StopAsync(name, cancel), "stop", name);
         if (!await IsDownWithinAsync(name, _stopPatience, cancel))
         {
+            await (_isHostStopping ? CallAsync("stop", name, () => EndDeadlockAsync(name, cancel)) : Task.CompletedTask);
             throw new SystemdException($"{name} is still stopping: its file is removed when it is down");
         }
 
@@ -100,6 +113,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         await IgnoreUnknownAsync(() => _calls.ResetFailedAsync(name, cancel), "reset", name);
         _starts.Jobs.Remove(name);
         _ends.Forget(name);
+        _dropIns.Remove(name);
+        _results.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
         File.Delete(PathOf(name));
         _watched.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
         _lastChanges.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
@@ -140,6 +155,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
             states[name] = (row?.State.WithJob(row.JobType) ?? UnitState.NotFound) with
             {
                 Restarts = _watched.GetValueOrDefault(SystemdManagerCalls.ObjectPath(name)).Restarts,
+                IsRestartClean = _results.GetValueOrDefault(SystemdManagerCalls.ObjectPath(name)).WasClean,
                 LastStart = row is null ? StartResult.Pending : await _starts.FindAsync(row, start, cancel),
             };
         }
@@ -221,7 +237,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
                 string state = (await HostCommand.RunAsync("systemctl", ["is-system-running"], cancel)).Text.Trim();
                 if (state is "stopping" or "running" or "degraded" || tries == MostTries)
                 {
-                    return state == "stopping";
+                    _isHostStopping = state == "stopping";
+                    return _isHostStopping;
                 }
             }
         }
@@ -236,6 +253,23 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private string[] Scope => _options.IsUser ? ["--user"] : [];
 
     private string PathOf(string name) => Path.GetFullPath(Path.Combine(_options.UnitsDirectory, name));
+
+    /// <summary>
+    /// In a shutdown systemd stops sockets, paths and mounts only after all services, and so after this process, which waits for them.
+    /// That is the case when no job runs but our own stop. Our units still keep their order among each other.
+    /// </summary>
+    private async Task EndDeadlockAsync(string name, CancellationToken cancel)
+    {
+        string[] own = (SmallFile.TryReadText("/proc/self/cgroup") ?? "").Split('/', '\n');
+        var jobs = await _calls.ListJobsAsync(cancel);
+        string[] later =
+            (await _bus.ReadPropertiesAsync(SystemdManagerCalls.ObjectPath(name), "Unit", cancel))["Before"].GetArray<string>();
+        bool isStuck = jobs.TrueForAll(job => !job.IsRunning || own.Contains(job.Unit));
+        if (isStuck && !jobs.Exists(job => later.Contains(job.Unit) && File.Exists(PathOf(job.Unit))))
+        {
+            await _calls.StopOutOfTurnAsync(name, cancel);
+        }
+    }
 
     private async Task<bool> IsDownWithinAsync(string name, TimeSpan patience, CancellationToken cancel)
     {
@@ -275,6 +309,14 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         }
     }
 
+    /// <summary>systemd tells a failure before the restart that follows, and then forgets it.</summary>
+    private void NoteResult(string path, bool hasFailed, long newRestarts)
+    {
+        var known = _results.GetValueOrDefault(path);
+        hasFailed |= known.HasFailed;
+        _results[path] = newRestarts == 0 ? (hasFailed, known.WasClean) : (false, newRestarts == 1 && !hasFailed);
+    }
+
     private void CountRestarts(string path, int restarts)
     {
         if (_watched.TryGetValue(path, out var unit) && _watched.TryUpdate(path, (unit.Name, restarts), unit) && restarts > unit.Restarts)
@@ -295,6 +337,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         if (properties.TryGetValue("NRestarts", out var restarts))
         {
             int before = _watched.GetValueOrDefault(path).Restarts;
+            bool hasFailed = properties.TryGetValue("Result", out var result) && result.GetString() != "success";
+            NoteResult(path, hasFailed, restarts.GetUInt32() - before);
             CountRestarts(path, (int)restarts.GetUInt32());
             return restarts.GetUInt32() != before;
         }

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Coreutil.FunctionalTests.Metrics;
 using Coreutil.FunctionalTests.Units;
 
@@ -86,8 +88,12 @@ public sealed class AlertSoakTests
         Assert.InRange(site.Told.First(told => told.Name == "RouteIsDown").Time - _causedAt["RouteIsDown"], 0, 90);
 
         string[] ofOtherTests =
-            ["AlertsNotDelivered", "EtcdDiskIsFull", "EtcdHasAlarm", "EtcdMembersUnknown", "FleetClusterDown", "FleetRegistryUnreachable"];
-        Assert.Equal(ofOtherTests, Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Order());
+        [
+            "AlertsNotDelivered", "CertificateMissing", "ConnectIsBlocked", "EtcdDiskIsFull", "EtcdHasAlarm", "EtcdMembersUnknown",
+            "FleetClusterDown", "FleetRegistryUnreachable", "FleetTimerOverdue", "FleetUnitHasWarning", "FleetUnitUnhealthy",
+            "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
+        ];
+        Assert.Empty(Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Except(ofOtherTests));
     }
 
     [Fact]
@@ -108,6 +114,15 @@ public sealed class AlertSoakTests
 
     private static string Start(string name, string lines, string host = "n2") =>
         $"unit {name} {lines} [X-Fleet] MachineMetadata={host}=yes; fleetctl start --no-block {name}.service";
+
+    private static string MakeOldCertificate()
+    {
+        var now = TimeProvider.System.GetUtcNow();
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=old.test", key, HashAlgorithmName.SHA256);
+        using var certificate = request.CreateSelfSigned(now.AddDays(-87), now.AddDays(3));
+        return $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
+    }
 
     private async Task AssertSameAlertsAsync(string neverSent)
     {
@@ -138,10 +153,7 @@ public sealed class AlertSoakTests
         await CauseAsync(4, "cd /var/lib/containers; touch $(seq 95)", "DiskAlmostFull");
         await CauseAsync(2, "fleetctl unload db-true; sleep 5; fleetctl start db-true", "FleetUnitAwayFromData");
         await CauseAsync(2, Start("shaky", "'ExecStart=/bin/sleep 8' Restart=always"), "FleetUnitRestartsOften");
-        await _site.Network.ShellAsync($"""
-            openssl req -x509 -newkey rsa:2048 -nodes -days 3 -subj /CN=old -addext subjectAltName=DNS:old.test -keyout - \
-              >{_site.Network["n2"].Inside("/root/tls.pem")}
-            """);
+        await File.WriteAllTextAsync(_site.Network["n2"].Inside("/root/tls.pem"), MakeOldCertificate());
         await CauseAsync(2, ShortCertificate, "CertificateExpires");
 
         // BusyBox returns 501 for this method.

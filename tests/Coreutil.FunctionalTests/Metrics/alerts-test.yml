@@ -54,11 +54,11 @@ tests:
         exp_samples:
           - { labels: '{alertname="EtcdHasAlarm",job="c",alarm="store_full"}', value: 1 }
 
-  - name: the fourth restart fires, and the third does not
+  - name: restarts fire only if fleetd counts them
     interval: 1m
     input_series:
-      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="u",machine="m1"}', values: 1 2 3 4 4 5 }
-      - { series: 'fleet_unit_wanted{job="c",instance="a",unit="u"}', values: 0x5 }
+      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="u",machine="m1"}', values: 0+2x5 }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitRestartsOften",subject="u"}', values: _x5 1 }
     promql_expr_test:
       - { expr: *firing, eval_time: 4m }
       - expr: *firing
@@ -147,23 +147,6 @@ tests:
         eval_time: 11m
         exp_samples:
           - { labels: '{alertname="FleetUnitNotRunning",job="c",unit="u"}', value: 1 }
-
-  - name: new restarts fire, and old ones, a fresh start and a destroyed unit do not
-    interval: 1m
-    input_series:
-      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="u",machine="m1"}', values: 0+1x10 }
-      - { series: 'fleet_unit_restarts_total{job="c",instance="b",unit="u",machine="m1"}', values: 0+1x10 }
-      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="v",machine="m1"}', values: 50x10 }
-      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="v",machine="m2"}', values: 50x3 0x7 }
-      - { series: 'fleet_unit_restarts_total{job="c",instance="a",unit="gone",machine="m1"}', values: 0+9x1 stale }
-      - { series: 'fleet_unit_wanted{job="c",instance="a",unit="u"}', values: 0x10 }
-      - { series: 'fleet_unit_wanted{job="c",instance="a",unit="v"}', values: 0x10 }
-    promql_expr_test:
-      - { expr: *firing, eval_time: 2m }
-      - expr: *firing
-        eval_time: 10m
-        exp_samples:
-          - { labels: '{alertname="FleetUnitRestartsOften",job="c",unit="u"}', value: 1 }
 
   - name: only a halted deployment that nobody has mended fires
     interval: 1m
@@ -270,6 +253,8 @@ tests:
     input_series:
       - { series: 'fleet_certificate_error{job="c",instance="a",host="h",error="no A record"}', values: 1x40 }
       - { series: 'fleet_certificate_expiry_timestamp_seconds{job="c",instance="a",host="h"}', values: 605400x40 }
+      - { series: 'fleet_certificate_expiry_timestamp_seconds{job="c",instance="a",host="short-lived"}', values: 518400x40 }
+      - { series: 'fleet_alert{job="c",instance="a",name="CertificateExpires",subject="h"}', values: _x10 1x30 }
     promql_expr_test:
       - { expr: *firing, eval_time: 9m }
       - expr: *firing
@@ -292,6 +277,14 @@ tests:
       - { series: 'fleet_alert{job="c",instance="b",name="RouteIsDown",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="RouteIsDown",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="RouteFails",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="IngressIsDown",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="InstanceUnreachable",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="CertificateMissing",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="ConnectIsBlocked",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitUnhealthy",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitHasWarning",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetTimerOverdue",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="OutOfMemory",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="DiskAlmostFull",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetBackupFailed",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetBackupOverdue",subject="s"}', values: 1 stale }
@@ -306,6 +299,14 @@ tests:
         exp_samples:
           - { labels: '{alertname="RouteIsDown",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="RouteFails",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="IngressIsDown",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="InstanceUnreachable",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="CertificateMissing",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="ConnectIsBlocked",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetUnitUnhealthy",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetUnitHasWarning",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetTimerOverdue",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="OutOfMemory",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="DiskAlmostFull",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetBackupFailed",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetBackupOverdue",job="c",subject="s"}', value: 1 }

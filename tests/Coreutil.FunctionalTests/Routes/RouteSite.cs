@@ -8,6 +8,7 @@ internal sealed class RouteSite : IAsyncDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly List<IAsyncDisposable> _parts = [];
     private readonly (int Acme, int Management, int Challenge) _ca = (FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
+    private string _acme = "";
 
     public (int Http, int Https)[] Ports { get; } = [.. Enumerable.Range(0, 3).Select(_ => (FreePorts.Next(), FreePorts.Next()))];
 
@@ -17,8 +18,13 @@ internal sealed class RouteSite : IAsyncDisposable
 
     public Daemon Authority { get; private set; } = null!;
 
-    public async Task StartAsync(StoreKind store, TimeSpan validity)
+    /// <summary>Further options of each fleetd.</summary>
+    public string[] Options { get; init; } = [];
+
+    /// <param name="validity">Null: the site has no CA.</param>
+    public async Task StartAsync(StoreKind store, TimeSpan? validity)
     {
+        _acme = validity is null ? "" : $"https://127.0.0.1:{_ca.Acme}/dir";
         await TestCertificates.MakeAsync(_directory);
         var cluster = await FleetCluster.StartAsync(_directory, store, machines: 0);
         _parts.Add(cluster);
@@ -31,13 +37,16 @@ internal sealed class RouteSite : IAsyncDisposable
             await StartMachineAsync(number);
         }
 
-        await StartAuthorityAsync(validity);
+        await (validity is null ? Task.CompletedTask : StartAuthorityAsync(validity.Value));
         await UntilAsync("test $(fleetctl status | tee /dev/stderr | grep -c serving) = 3");
     }
 
     public Task StartMachineAsync(int number) => Machines[number].StartAsync(
+    [
         "--agent-ttl=20s", "--etcd-request-timeout=10", "--secret-key-file=/etc/os-release", "--ingress=true",
-        $"--ingress-ports={Ports[number].Http},{Ports[number].Https}", $"--acme-url=https://127.0.0.1:{_ca.Acme}/dir");
+        $"--ingress-ports={Ports[number].Http},{Ports[number].Https}", $"--acme-url={_acme}",
+        $"--credentials-dir={_directory["credentials"]}", .. Options,
+    ]);
 
     /// <summary>Returns a command that asks one ingress, and trusts only the file roots.pem.</summary>
     public string Curl(int machine) => $"curl -sSf --noproxy '*' --cacert roots.pem --connect-to ::127.0.0.1:{Ports[machine].Https}";
@@ -87,7 +96,7 @@ internal sealed class RouteSite : IAsyncDisposable
         await UntilAsync($"curl -sSf --noproxy '*' --cacert ca.pem https://127.0.0.1:{_ca.Management}/roots/0 >roots.pem");
     }
 
-    private async Task<Daemon> StartPeerAsync(string program, params string[] arguments)
+    public async Task<Daemon> StartPeerAsync(string program, params string[] arguments)
     {
         var daemon = await Daemon.StartAsync(program, arguments, () => Task.FromResult(true));
         _parts.Add(daemon);

@@ -26,7 +26,7 @@ internal sealed class SmallMember(SmallMachine machine, long quotaBytes) : IAsyn
     private readonly TemporaryDirectory _directory = new();
     private readonly string _name = $"coreutil-soak-{Environment.ProcessId}-{Interlocked.Increment(ref _count)}";
     private readonly string _peerUrl = $"http://127.0.0.1:{FreePorts.Next()}";
-    private string? _cgroup;
+    private MemoryCgroup? _cgroup;
     private Daemon? _daemon;
     private long _peakKilobytes;
 
@@ -44,8 +44,8 @@ internal sealed class SmallMember(SmallMachine machine, long quotaBytes) : IAsyn
 
     public async Task StartAsync(params SmallMember[] others)
     {
-        _cgroup ??= machine.CgroupMegabytes is { } limit ? CreateCgroup(limit << 20) : null;
-        string enter = _cgroup is null ? "" : $"echo $$ >{_cgroup}/cgroup.procs; ";
+        _cgroup ??= machine.CgroupMegabytes is { } limit ? new(limit << 20) : null;
+        string enter = _cgroup is null ? "" : $"echo $$ >{_cgroup.Directory}/cgroup.procs; ";
         string variables = string.Concat(machine.Variables.Select(name => $"export {name}={machine.Megabytes << 20:x}; "));
         string cluster = string.Join(',', others.Union([this]).Select(member => $"{member._name}={member._peerUrl}"));
         string[] arguments =
@@ -80,27 +80,9 @@ internal sealed class SmallMember(SmallMachine machine, long quotaBytes) : IAsyn
             TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', Log.Split('\n').TakeLast(30).Where(IsTrouble)));
         }
 
-        if (_cgroup is not null)
-        {
-            Directory.Delete(_cgroup);
-        }
-
+        _cgroup?.Dispose();
         _directory.Dispose();
 
         static bool IsTrouble(string line) => !line.Contains(" I | ", StringComparison.Ordinal);
-    }
-
-    private string CreateCgroup(long bytes)
-    {
-        bool isUnified = File.Exists("/sys/fs/cgroup/cgroup.controllers");
-        string path = Directory.CreateDirectory(isUnified ? $"/sys/fs/cgroup/{_name}" : $"/sys/fs/cgroup/memory/{_name}").FullName;
-        File.WriteAllText($"{path}/{(isUnified ? "memory.max" : "memory.limit_in_bytes")}", $"{bytes}");
-        string swap = $"{path}/{(isUnified ? "memory.swap.max" : "memory.swappiness")}";
-        if (File.Exists(swap))
-        {
-            File.WriteAllText(swap, "0");
-        }
-
-        return path;
     }
 }

@@ -16,6 +16,9 @@ public sealed class NodeTests(VirtualMachine machine)
             unit app MemoryMax=64M 'ExecStart=/bin/sh -c "echo version one; etcdctl set /version one; exec sleep 1000"'
             eventually 'fleetctl start /units/app.service'
             eventually 'etcdctl get /version | grep one'
+            # This kernel lets the node protect itself, and its unit must not inherit that.
+            grep -qx -- -900 /proc/[0-9]*/oom_score_adj
+            eventually 'fleetctl exec app cat /proc/self/oom_score_adj </dev/null | grep -x 0'
             sed -i s/one/two/g /units/app.service
             eventually 'fleetctl deploy --wait 1s /units/app.service'
             eventually 'etcdctl get /version | grep two'

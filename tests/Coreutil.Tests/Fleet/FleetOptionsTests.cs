@@ -53,6 +53,7 @@ public sealed class FleetOptionsTests
         { "ingress=true", "IsEnabled", "True" },
         { "ingress_ports=81, 444", "Ports", "(81, 444)" },
         { "ingress_trusted_proxies=10.0.0.7,fd00::/8", "TrustedProxies", "10.0.0.7/32 fd00::/8" },
+        { "ingress_proxy_protocol=true", "AcceptsProxyProtocol", "True" },
         { "ingress_log=true", "LogsRequests", "True" },
         { "acme_email=a@b", "AcmeEmail", "a@b" },
         { "acme_url=https://a/dir", "AcmeUrl", "https://a/dir" },

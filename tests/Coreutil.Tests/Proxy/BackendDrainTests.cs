@@ -50,4 +50,36 @@ public sealed class BackendDrainTests
 
         Assert.Equal(0, await body.ReadAsync(new byte[1], ProxyBench.Cancel));
     }
+
+    [Fact]
+    public void A_lingering_instance_waits_first_for_its_older_requests_and_then_only_for_the_newer_ones()
+    {
+        long older = _drain.Enter();
+        _drain.Linger();
+        long newer = _drain.Enter();
+        _drain.Linger();
+        Assert.False(_drain.IsSettled);
+
+        _drain.Leave(older);
+        Assert.True(_drain.IsSettled);
+
+        _drain.Begin(_timeout);
+        Assert.False(_drain.IsDone);
+
+        _drain.Leave(newer);
+        Assert.True(_drain.IsDone);
+    }
+
+    [Fact]
+    public void A_request_that_outlasts_the_lingering_counts_again_only_in_another_stop()
+    {
+        _drain.Enter();
+        _drain.Linger();
+        _drain.Begin(_timeout);
+        Assert.True(_drain.IsDone);
+
+        _drain.Reset();
+        _drain.Begin(_timeout);
+        Assert.False(_drain.IsDone);
+    }
 }

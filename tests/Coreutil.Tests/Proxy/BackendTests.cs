@@ -112,7 +112,7 @@ public sealed class BackendTests : IDisposable
         await Assert.ThrowsAsync<UnreachableException>(backend.ConnectAsync);
 
         Assert.Equal([$"{_instance.LocalEndPoint}"], set.Unreachable);
-        Assert.Same(backend, await pool.UseAsync(Task.FromResult, client: 1, Cancel).Soon());
+        Assert.Same(backend, await pool.UseAsync(Task.FromResult, new(IPAddress.Loopback, "", HasAffinity: true), Cancel).Soon());
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class BackendTests : IDisposable
         }
 
         Assert.False(_backend.HasClients);
-        _backend.Drain.CountRequests(+1);
+        _backend.Drain.Enter();
         Assert.True(_backend.HasClients);
     }
 

@@ -55,7 +55,8 @@ internal sealed class DataCheck
                 yield return fault;
             }
 
-            bool usesChoice = !IsBeforeChoice(start, step) && _chosen.Remove(start.Data);
+            bool missesChoice = IsStrayJob(start, step.After) && (_chosen.GetValueOrDefault(start.Data) ?? start.Machine) != start.Machine;
+            bool usesChoice = !missesChoice && !IsBeforeChoice(start, step) && _chosen.Remove(start.Data);
             if (usesChoice || !IsStrayJob(start, step.After))
             {
                 _newest[start.Data] = start;

@@ -98,8 +98,8 @@ internal sealed class ResultCheck
     {
         var units = sight.Units.Where(unit => unit.Tag == file.Tag && !unit.Name.Has("-run-") && IsDeployed(unit, order)).ToList();
 
-        // The extra instance of a drain is not the deployment's.
-        units.RemoveAll(unit => unit.Text.Has("\nDeployment=0\n"));
+        // The extra instance of a drain or a restart is not the deployment's.
+        units.RemoveAll(unit => unit.Text.Has("\nDeployment=0\n") || unit.Text.Has("\nDeployment=-1\n"));
         int count = units.Count(unit => !unit.IsTemplate);
         int wanted = Math.Max(1, file.Instances);
         if (count < wanted || (count > wanted && file.Tag.Data.Length == 0))

@@ -36,6 +36,7 @@ public sealed class RunningCommand(Process process, PseudoTerminal? terminal, Ex
             RedirectStandardError = true,
         };
         using var process = Process.Start(start) ?? throw new IOException("the command did not start");
+        OomScore.Release(process.Id);
         await using var input = process.StandardInput.BaseStream;
         await using var output = process.StandardOutput.BaseStream;
         await using var error = process.StandardError.BaseStream;

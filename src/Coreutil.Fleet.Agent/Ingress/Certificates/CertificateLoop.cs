@@ -40,7 +40,7 @@ public sealed class CertificateLoop(
 
     public async Task RunAsync(CancellationToken cancel)
     {
-        if (config.FindRefusedContact() is { } warning)
+        if (config.FindMistake() is { } warning)
         {
             CertificateLog.BadContact(log, warning);
         }
@@ -174,10 +174,10 @@ public sealed class CertificateLoop(
         try
         {
             string pem = await store.ReadAsync(version ?? throw new InvalidDataException(SecretVersion.WhyMissing(secret)), cancel);
-            var expires = CertificateRules.Judge(pem, host, $"the secret {secret}", time.GetUtcNow()).Expires;
+            var valid = CertificateRules.Judge(pem, host, $"the secret {secret}", time.GetUtcNow());
 
             // A keeper of 0.4.0 sees no route with newer settings, and would remove the record unless it has a pause.
-            next = new() { Secret = $"{version}", Expires = expires, RetryAt = expires < _farFuture ? expires : _farFuture };
+            next = valid with { Secret = $"{version}", RenewAt = null, RetryAt = valid.Expires < _farFuture ? valid.Expires : _farFuture };
         }
         catch (InvalidDataException unusable)
         {

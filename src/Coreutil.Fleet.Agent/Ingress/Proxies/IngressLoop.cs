@@ -27,6 +27,8 @@ internal sealed class IngressLoop(
     private ImmutableDictionary<string, (SecretVersion Version, string Text)> _opened = [];
     private string[] _hostsWithoutCertificate = [];
 
+    public string MachineId { get; init; } = "";
+
     public IngressReport Report { get; private set; } = IngressReport.Empty;
 
     public RouteTraffic Traffic { get; } = new();
@@ -37,7 +39,7 @@ internal sealed class IngressLoop(
         for (; ; )
         {
             await Task.Delay(config.IsEnabled ? _countInterval : Timeout.InfiniteTimeSpan, time, cancel);
-            string[] failing = Traffic.Failing;
+            var failing = Traffic.Failing;
             try
             {
                 if (await Process.AskAsync(new(WithTotals: true), cancel) is { } status)
@@ -135,12 +137,13 @@ internal sealed class IngressLoop(
 
         // Nothing can ask a proxy that was replaced, and it may still have requests.
         var report = new IngressReport(
-            Draining: [.. table.Stopping.Keys.Except(drained)],
+            Draining: [.. table.Stopping.Keys.Except(drained), .. table.Lingering],
             Drained: Process.HasPredecessor ? [] : drained,
             _probes.Unreachable,
             Pending: [.. _probes.Pending, .. _hostsWithoutCertificate])
         {
             Closed = [.. _closed],
+            Settled = status?.Settled ?? table.Lingering,
         };
         if (!report.IsSame(Report))
         {
@@ -154,15 +157,19 @@ internal sealed class IngressLoop(
         var secure = table.FindSecureHosts();
         _hostsWithoutCertificate = [.. secure.Keys.Except(_opened.Keys)];
         var ordered = secure.Where(host => host.Value is null).ToDictionary();
+        var isLingering = table.FindWithdrawn(WithdrawalReason.Stopping).ToLookup(one => one.IsLingering);
         _closed.Clear();
         var routes = table.Addresses.Select(one => BuildRoute(one, table) with { GetsChallenges = !ordered.ContainsKey(one.Route.Host) });
         return new([.. routes], Ports: [])
         {
             Certificates = _opened.Remove(Account).ToDictionary(host => host.Key, host => host.Value.Text),
             Thumbprint = _opened.GetValueOrDefault(Account).Text,
-            Stopping = table.FindWithdrawn(WithdrawalReason.Stopping).ToDictionary(one => one.Endpoint, one => one.StreamTimeout),
+            IsDrained = table.CanSpareIngress(MachineId),
+            Lingering = [.. isLingering[true].Select(one => one.Endpoint)],
+            Stopping = isLingering[false].ToDictionary(one => one.Endpoint, one => one.StreamTimeout),
             Frozen = [.. table.FindWithdrawn(WithdrawalReason.Frozen).Select(one => one.Endpoint)],
             TrustedProxies = [.. config.TrustedProxies.Select(network => $"{network}")],
+            AcceptsProxyProtocol = config.AcceptsProxyProtocol,
             LogsRequests = config.LogsRequests,
         };
     }
@@ -183,7 +190,7 @@ internal sealed class IngressLoop(
         }
 
         var access = RouteAccess.Of(routed, table);
-        route = route with { Endpoints = access.Endpoints, IsDraining = table.IsDraining(routed.Units) };
+        route = route with { Endpoints = access.Endpoints, Updated = access.Updated, IsDraining = table.IsDraining(routed.Units) };
         if (access.Secret is null)
         {
             return route;

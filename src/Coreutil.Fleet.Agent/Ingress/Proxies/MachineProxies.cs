@@ -17,12 +17,16 @@ public sealed class MachineProxies
 
     /// <param name="onChanged">Called when <see cref="IngressState"/> has changed.</param>
     public MachineProxies(
-        FleetConfig config, IUnitManager manager, ISecretSource secrets, Func<RoutingView> newView, Action onChanged, TimeProvider time,
-        ILogger log)
+        FleetConfig config, string machineId, IUnitManager manager, ISecretSource secrets, Func<RoutingView> newView, Action onChanged,
+        TimeProvider time, ILogger log)
     {
         _config = config.Ingress;
         string ports = $"--ports {_config.Ports.Http} {_config.Ports.Https}";
-        _ingress = new(_config, NewProcess(ProxyProcess.IngressRole, ports), newView(), secrets, time, log) { OnChanged = onChanged };
+        _ingress = new(_config, NewProcess(ProxyProcess.IngressRole, ports), newView(), secrets, time, log)
+        {
+            MachineId = machineId,
+            OnChanged = onChanged,
+        };
         _connect = new(NewProcess("connect", ""), newView(), time, log);
 
         ProxyProcess NewProcess(string role, string arguments) => new(role, arguments, config.StateDirectory, manager, time);

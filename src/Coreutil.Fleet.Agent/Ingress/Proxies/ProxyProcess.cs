@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;
@@ -17,6 +18,9 @@ internal sealed class ProxyProcess
 {
     public const string IngressRole = "ingress";
 
+    /// <summary>A busy machine may cause one timeout of ten seconds.</summary>
+    private const int MostTimeouts = 2;
+
     private const UnixFileMode OnlyOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private static readonly TimeSpan _startPause = TimeSpan.FromSeconds(10);
     private readonly IUnitManager _manager;
@@ -28,6 +32,7 @@ internal sealed class ProxyProcess
     private readonly string _name;
     private (int Process, ProxyTable? Table, string Json) _sent;
     private long? _startedAt;
+    private int _timeouts;
 
     // The texts of the loaded units of this role. Null until they have been read.
     private Dictionary<string, string>? _units;
@@ -52,7 +57,7 @@ internal sealed class ProxyProcess
     /// <param name="table">Null: the proxy keeps what it has.</param>
     public async Task<ProxyStatus?> KeepAsync(ProxyTable? table, CancellationToken cancel)
     {
-        var status = await AskAsync(new(), cancel);
+        var status = await CheckAsync(cancel);
         if (status?.Name == _name)
         {
             await UnloadEndedAsync(cancel);
@@ -90,6 +95,27 @@ internal sealed class ProxyProcess
         foreach (string name in (await ListAsync(cancel)).Keys.ToArray())
         {
             await UnloadAsync(name, cancel);
+        }
+    }
+
+    /// <summary>Stops a proxy that hangs, so that a later pass starts a new one. It could not hand its sockets over.</summary>
+    private async Task<ProxyStatus?> CheckAsync(CancellationToken cancel)
+    {
+        try
+        {
+            var status = await AskAsync(new(), cancel);
+            _timeouts = 0;
+            return status;
+        }
+        catch (TimeoutException silence)
+        {
+            string[] hanging = ++_timeouts >= MostTimeouts ? [.. (await ListAsync(cancel)).Keys] : [];
+            foreach (string name in hanging)
+            {
+                await _manager.StopAsync(name, cancel);
+            }
+
+            throw new TimeoutException("the proxy does not answer, so fleetd replaces it", silence);
         }
     }
 
@@ -175,6 +201,8 @@ internal sealed class ProxyProcess
                 [Service]
                 ExecStart={_command}
                 NoNewPrivileges=yes
+                OOMScoreAdjust={OomScore.OfPlatform}
+                TimeoutStopSec=15
 
                 """;
             units[_name] = text;

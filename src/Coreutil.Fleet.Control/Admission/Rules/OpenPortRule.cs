@@ -24,6 +24,12 @@ internal sealed class OpenPortRule : IAdmissionRule
             return new(job.Service, text, job.Name) { Weight = proposal.IsDeployment ? Weight.IfNew : Weight.Warning };
         }
 
+        bool isMeantPrivate = job.Application.Site.Password is not null || wanted.Any(machine => machine.HasPrivatePorts);
+        if (isMeantPrivate && UnitPort.FindPublished(job) is { } published)
+        {
+            return new(job.Service, published, job.Name) { Weight = Weight.Warning };
+        }
+
         if (proposal.IsDeployment && wanted.FirstOrDefault(IsExposed) is { } exposed)
         {
             string text = $"{job.Service}: its Port= is open on the public address {exposed.PublicIp}, with a container even behind ufw: "

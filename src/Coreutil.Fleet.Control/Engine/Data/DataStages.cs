@@ -140,8 +140,9 @@ internal sealed class DataStages(DataRun run, ClusterState state)
         string machineId = _step.Machine;
         if (state.Machines.ContainsKey(machineId))
         {
-            // A state that is left would later pass for the health of the new start.
-            bool hasStopped = DataTasks.FindAnswer(_step, state) is not null && !run.Units.SelectMany(state.HoldersOf).Contains(machineId);
+            // A state that is left would later pass for the health of the new start. A restart may have added a stand-in since the plan.
+            var writers = run.Units.Concat(run.Units.Select(StandIn.NameOf));
+            bool hasStopped = DataTasks.FindAnswer(_step, state) is not null && !writers.SelectMany(state.HoldersOf).Contains(machineId);
             return hasStopped ? _success : new DataVerdict.Wait($"the units have not stopped on {_rules.Label(machineId)} yet", _longWait);
         }
 

@@ -16,7 +16,7 @@ internal static class MoveAdmission
     /// <summary>Returns the first record of a planned move. It is a proposal only if there is something to wait for.</summary>
     public static Move Propose(Move planned, ClusterState state, string attempt)
     {
-        var move = planned with { Attempt = attempt, Extra = MoveSurge.ChooseName(planned, state) };
+        var move = MoveSurge.AddTo(planned with { Attempt = attempt }, state);
         return move with { IsProposed = move.Extra is not null || PreparationsOf(move, state).Any() };
     }
 
@@ -40,12 +40,23 @@ internal static class MoveAdmission
             return null;
         }
 
+        // An extra instance that was given up has yet to free its place.
+        if (move.Warning is not null && MoveSurge.FindLeftover(state) is not null)
+        {
+            return move;
+        }
+
         if (planner.Choose(group, machine => machine.Id == move.To) is null)
         {
-            return move.Extra is null ? null : MakeWayForExtra(move, planner.Choose(group, _ => true)?.Id);
+            return move.Extra is null ? null : MakeWayForExtra(move, planner.Choose(group, _ => true)?.Id, state);
         }
 
         var limits = move.Limits ?? StopLimits.Default;
+        if (!MoveSurge.IsDemanded(move, state) && MoveSurge.FindMissing(move, state) is { } lack)
+        {
+            return times.InStage < ExtraCopy.TimeoutOf(lack, limits) ? move : MoveSurge.Without(move, lack.Reason.Text, state);
+        }
+
         if (FindMissing(move, state) is { } missing)
         {
             // Nobody waits for a repair, and it must not keep other moves waiting.
@@ -66,9 +77,16 @@ internal static class MoveAdmission
         return MoveStages.WhyNot(move, state, new(state)) is null ? move with { IsProposed = false, Healthy = healthy } : null;
     }
 
-    private static Move MakeWayForExtra(Move move, string? otherMachine)
+    private static Move MakeWayForExtra(Move move, string? otherMachine, ClusterState state)
     {
-        string full = $"no machine fits {move.Units[0]} beside the extra instance {move.Extra}: drain without --surge";
-        return otherMachine is null ? MoveStages.StayOn(move, move.From, new(ReasonCode.NoMachine, full)) : move with { To = otherMachine };
+        if (otherMachine is not null)
+        {
+            return move with { To = otherMachine };
+        }
+
+        string full = $"no machine fits {move.Units[0]} beside the extra instance {move.Extra}";
+        return MoveSurge.IsDemanded(move, state)
+            ? MoveStages.StayOn(move, move.From, new(ReasonCode.NoMachine, $"{full}: drain without --surge"))
+            : MoveSurge.Without(move, full, state);
     }
 }

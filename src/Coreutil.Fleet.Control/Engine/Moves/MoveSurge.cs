@@ -7,68 +7,72 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Engine.Moves;
 
 /// <summary>
-/// Decides about the extra instance of <c>drain --surge</c>. It lives as long as the record of its move, so it also serves during the way
-/// back. <see cref="Surge.RemoveLeftover"/> removes it afterwards.
+/// Decides about the extra instance of a move. <c>drain --surge</c> insists on it, while a unit with <c>Surge=true</c> moves without one
+/// that cannot run. It lives as long as the record of its move, so it also serves during the way back.
 /// </summary>
 internal static class MoveSurge
 {
-    /// <summary>Stands for the deployment in the <see cref="SurgeMark"/>. No deployment has this number.</summary>
-    public const int Owner = 0;
-
-    /// <summary>Returns null if the move gets no extra instance.</summary>
-    public static string? ChooseName(Move move, ClusterState state) =>
-        FindInstance(move, state) is { } job && WhyImpossible(move, state) is null ? NameFor(job, state) : null;
-
-    /// <summary>Returns why no other unit can stand in for an instance of the move, or null.</summary>
-    public static string? WhyImpossible(Move move, ClusterState state)
+    /// <summary>Returns the move with its extra instance, or with the reason why it lacks the one that its file asks for.</summary>
+    public static Move AddTo(Move move, ClusterState state)
     {
         if (FindInstance(move, state) is not { } job)
         {
-            return null;
+            return move;
         }
 
-        string? tied = move.Units.FirstOrDefault(name => name != job.Name);
-        string? reason = tied is null ? SurgePlan.WhyPointless(job, NameFor(job, state), state, follower: null) : $"{tied} moves with it";
-        return reason is null ? null : $"{job.Name} cannot have an extra instance, because {reason}: drain without --surge";
+        string? reason = FindObstacle(job, move, state);
+        return reason is null ? move with { Extra = NameFor(job, move, state) } : Without(move, reason, state);
     }
+
+    public static Move Without(Move move, string reason, ClusterState state) => move with
+    {
+        Extra = null,
+        Warning = IsDemanded(move, state) ? null : ExtraCopy.DescribeLack(FindInstance(move, state)?.Name ?? move.Units[0], reason),
+    };
+
+    public static bool IsDemanded(Move move, ClusterState state) => FindInstance(move, state) is { } job && IsDemanded(job, move);
+
+    /// <summary>Returns why the move cannot have the extra instance that <c>--surge</c> demands, or null.</summary>
+    public static string? WhyImpossible(Move move, ClusterState state) =>
+        FindInstance(move, state) is { } job && IsDemanded(job, move) && FindObstacle(job, move, state) is { } reason
+            ? $"{job.Name} cannot have an extra instance, because {reason}: drain without --surge"
+            : null;
 
     /// <summary>Returns the file of the extra instance if that must be created now.</summary>
     public static StoredUnit? FindUncreated(Move move, ClusterState state) =>
-        move is { IsProposed: true, Extra: { } name } && !state.Jobs.ContainsKey(name) && FindInstance(move, state) is { } job
-            ? SurgeMark.Add(job.Unit, name, Owner)
+        move is { IsProposed: true, Extra: { } name } && ExtraCopy.CanCreate(name, state) && FindInstance(move, state) is { } job
+            ? ExtraCopy.Of(job, name, ExtraCopy.OfMove).Unit
             : null;
 
     public static string? FindLeftover(ClusterState state) =>
-        state.Jobs.Values.FirstOrDefault(job => job.Requirements.ExtraOf == Owner && job.Name != state.Move?.Extra)?.Name;
+        state.Jobs.Values.FirstOrDefault(job => job.Requirements.ExtraOf == ExtraCopy.OfMove && job.Name != state.Move?.Extra)?.Name;
 
-    public static WaitReason? FindMissing(Move move, ClusterState state)
+    public static WaitReason? FindMissing(Move move, ClusterState state) =>
+        move.Extra is { } name && FindInstance(move, state) is not null ? ExtraCopy.FindMissing(name, state) : null;
+
+    private static bool IsDemanded(Job job, Move move) => move.Limits is { IsSurge: true } && SurgePlan.CanSurge(job);
+
+    private static Job? FindInstance(Move move, ClusterState state) => move.Healthy.Select(state.Jobs.GetValueOrDefault).OfType<Job>()
+        .Where(job => job is { IsExtra: false, TargetState: TargetState.Launched } && !move.IsRepair)
+        .FirstOrDefault(job => job.Requirements.AllowsSurge || IsDemanded(job, move));
+
+    private static string? FindObstacle(Job job, Move move, ClusterState state)
     {
-        if (move.Extra is not { } name || FindInstance(move, state) is null)
+        if (move.Units.FirstOrDefault(name => name != job.Name) is { } tied)
         {
-            return null;
+            return $"{tied} moves with it";
         }
 
-        if (state.Jobs.GetValueOrDefault(name) is not { TargetState: TargetState.Launched } extra)
+        var extra = ExtraCopy.Of(job, NameFor(job, move, state), ExtraCopy.OfMove);
+        if (IsDemanded(job, move))
         {
-            return Missing(ReasonCode.NotHealthy, "is not launched", isFinal: false);
+            return SurgePlan.WhyPointless(job, extra.Name, state, follower: null);
         }
 
-        if (Readiness.FindFailure(state, extra, extra.TargetMachine) is { } failure)
-        {
-            return Missing(ReasonCode.UnitFailed, failure, isFinal: true);
-        }
-
-        string? trouble = Readiness.FindTrouble(state, extra, extra.TargetMachine);
-        return trouble is null ? null : Missing(ReasonCode.NotHealthy, trouble, isFinal: false);
-
-        WaitReason Missing(string code, string text, bool isFinal) => new(new(code, $"the extra instance {name} {text}"), isFinal, isFinal);
+        bool sharesData = extra.Requirements.Peers.Contains(job.Name);
+        return sharesData ? "a second copy needs the data on its machine" : ExtraCopy.FindObstacle(job, extra, state);
     }
 
-    private static Job? FindInstance(Move move, ClusterState state) => move.Limits is { IsSurge: true }
-        ? move.Healthy.Select(state.Jobs.GetValueOrDefault).OfType<Job>().FirstOrDefault(job => !job.IsExtra && SurgePlan.CanSurge(job))
-        : null;
-
-    /// <summary>The extra instance of the move before may still be stopping.</summary>
-    private static string NameFor(Job job, ClusterState state) =>
-        SurgePlan.ChooseName(job.Service, [.. state.Jobs.Keys.Union(state.States.Keys)]);
+    private static string NameFor(Job job, Move move, ClusterState state) =>
+        IsDemanded(job, move) ? ExtraCopy.ChooseNumber(job, state) : ExtraCopy.ChooseName(job, state);
 }

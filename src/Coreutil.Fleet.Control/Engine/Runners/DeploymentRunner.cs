@@ -17,7 +17,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
 
     public void Continue(OperationPass pass)
     {
-        if (Surge.RemoveLeftover(pass.State, pass.Index.Extras) is { } leftover)
+        if (Surge.RemoveLeftover(pass.State, pass.Index.Extras, [.. RestartSurge.FindUsed(pass.Index.Snapshot)]) is { } leftover)
         {
             pass.Add(cancel => ChangeExtraAsync(leftover, cancel));
         }

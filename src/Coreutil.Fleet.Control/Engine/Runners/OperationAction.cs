@@ -15,7 +15,11 @@ internal abstract record OperationAction
     public Preparation? Preparation { get; init; }
 
     /// <param name="Timeout">The operation fails with the reason after this time. Null: the awaited work has its own limit.</param>
-    public sealed record Wait(OperationReason Reason, TimeSpan? Timeout = null) : OperationAction;
+    public sealed record Wait(OperationReason Reason, TimeSpan? Timeout = null) : OperationAction
+    {
+        /// <summary>How the operation goes on after the timeout. Null: it fails.</summary>
+        public Operation? Otherwise { get; init; }
+    }
 
     /// <param name="After">The time for which this must have been the answer.</param>
     public sealed record Advance(Operation Next, TimeSpan After = default) : OperationAction;

@@ -15,6 +15,7 @@ namespace Coreutil.Fleet.Engine.Runners;
 internal sealed class RestartOperation(Operation operation, RegistrySnapshot snapshot, ClusterState state)
 {
     private readonly OperationRequest _request = operation.Request;
+    private readonly RestartSurge _surge = new(operation, state);
 
     /// <summary>Returns a stop and a start for each instance, beginning with those that are unavailable.</summary>
     public static (ImmutableArray<OperationStep> Steps, string? Refusal) Plan(OperationRequest request, ClusterState state)
@@ -46,7 +47,7 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
     {
         if (operation.Pending is not [var step, ..])
         {
-            return OperationStages.Finish(operation);
+            return _surge.Finish();
         }
 
         if (step.Action == StepAction.Skip)
@@ -171,7 +172,13 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
             return Wait(ReasonCode.NotHealthy, $"{job.Name} {Readiness.FindTrouble(state, job, machineId)}");
         }
 
-        return restart.Stage == RestartStage.Refused ? HoldBack(job, restart.Reason) : new OperationAction.BeginRestart(present, restart);
+        if (restart.Stage == RestartStage.Refused)
+        {
+            return HoldBack(job, restart.Reason);
+        }
+
+        var surge = restart.Stage == RestartStage.Stopping ? _surge.Before(step, job) : null;
+        return surge ?? new OperationAction.BeginRestart(present, restart);
     }
 
     /// <summary>A record stays until its unit has stopped, and while another operation waits for its result.</summary>

@@ -43,6 +43,7 @@ internal sealed class StepRunner(IRegistry registry)
         var inStage = pass.Measure($"operation {operation.Id}", stage);
         return action switch
         {
+            OperationAction.Wait { Otherwise: { } next } wait when inStage >= wait.Timeout => new OperationAction.Advance(next),
             OperationAction.Wait { Timeout.Ticks: 0 } wait => OperationStages.Halt(operation, wait.Reason),
             OperationAction.Wait { Timeout: { } timeout } wait when inStage >= timeout =>
                 OperationStages.Halt(operation, wait.Reason.After(timeout)),

@@ -71,7 +71,7 @@ public static class CertificateRules
             }
 
             // The time counts from now, so a CA that dates its certificates back causes no loop of orders.
-            return new() { Expires = expires, RenewAt = expires - ((expires - now) / 3) };
+            return new() { Begins = certificate.NotBefore.ToUniversalTime(), Expires = expires, RenewAt = expires - ((expires - now) / 3) };
         }
         catch (Exception unusable) when (unusable is InvalidDataException or ArgumentException or CryptographicException)
         {

@@ -46,6 +46,19 @@ public static class DrainRules
         return reports.TrueForAll(report => report.Drained.Contains(endpoint)) ? DrainState.Drained : DrainState.Unknown;
     }
 
+    /// <summary>True if no ingress has an older request of a lingering instance. One before revision 7 sends it no new ones.</summary>
+    public static bool IsSettled(RegistrySnapshot snapshot, string endpoint) => snapshot.Machines.Values
+        .Select(machine => machine.Ingress?.Report).OfType<IngressReport>()
+        .All(report => report.Settled.Contains(endpoint) || report.Drained.Contains(endpoint));
+
+    /// <summary>True if a route of the unit has no other healthy instance than that on this machine.</summary>
+    public static bool IsLast(RegistrySnapshot snapshot, string unit, string machineId)
+    {
+        var table = new RoutingTable(snapshot);
+        return table.Routes.Where(routed => routed.Units.Any(job => job.Name == unit))
+            .Any(routed => table.FindHealthy(routed.Units).All(state => (state.UnitName, state.MachineId) == (unit, machineId)));
+    }
+
     /// <summary>Returns the units that are about to stop, and may have requests under way.</summary>
     public static string[] FindDraining(RegistrySnapshot snapshot) =>
     [

@@ -10,19 +10,28 @@ namespace Coreutil.Fleet.Ingress.Routing;
 /// <param name="Secret">Null if the route is open.</param>
 public sealed record RouteAccess(string? Secret, string[] Endpoints)
 {
+    /// <summary>Those of the endpoints that run a file which a deployment is bringing.</summary>
+    public string[] Updated { get; private init; } = [];
+
     public static RouteAccess Of(RoutedService routed, RoutingTable table)
     {
-        var instances = new List<(string Endpoint, string? Secret)>();
+        var instances = new List<(string Endpoint, string? Secret, bool IsUpdated)>();
         foreach (var (state, endpoint) in table.FindServing(routed.Units))
         {
             if (FindRunning(state, table.Snapshot) is { } running)
             {
-                instances.Add((endpoint, running.Application.Site.Password));
+                instances.Add((endpoint, running.Application.Site.Password, table.Plans.Brings(running)));
             }
         }
 
-        string? secret = instances.Min(one => one.Secret) ?? routed.Units.Min(job => job.Application.Site.Password);
-        return new(secret, [.. instances.Where(one => one.Secret is null || one.Secret == secret).Select(one => one.Endpoint)]);
+        string? secret = instances.Min(one => one.Secret)
+            ?? routed.Units.Min(job => job.Application.Site.Password)
+            ?? table.Plans.FindPassword(routed.Route);
+        instances.RemoveAll(one => one.Secret is not null && one.Secret != secret);
+        return new(secret, [.. instances.Select(one => one.Endpoint)])
+        {
+            Updated = [.. instances.Where(one => one.IsUpdated).Select(one => one.Endpoint)],
+        };
     }
 
     /// <summary>Returns the job with the file that the instance runs. Null if that is gone, and may have had a password.</summary>
@@ -34,10 +43,9 @@ public sealed record RouteAccess(string? Secret, string[] Endpoints)
             return job;
         }
 
-        string? text = snapshot.UnitFiles.TryGetValue(state.UnitHash, out string? stored) ? RegistryJson.ReadUnit(stored) : null;
-        if (text is not null)
+        if (snapshot.FindFile(state.UnitHash) is { } file)
         {
-            return job.With(new(state.UnitHash, text));
+            return job.With(file);
         }
 
         // A leader of 0.4.0 removes files that still run. The successor of a file with a password names one too, or says none.

@@ -12,6 +12,8 @@ namespace Coreutil.Fleet.Ingress.Routing;
 /// <summary>Keeps the present values of the secrets of <c>RoutePassword=</c> for one ingress.</summary>
 public sealed class RoutePasswords(ISecretSource secrets)
 {
+    private const string HashAdvice = "make the line with 'htpasswd -nB USER'";
+
     /// <summary>It stays the same object until a value changes.</summary>
     public ImmutableDictionary<SecretVersion, string> Opened { get; private set; } = [];
 
@@ -21,9 +23,18 @@ public sealed class RoutePasswords(ISecretSource secrets)
     {
         { Error: { } error } => throw new InvalidDataException(error),
         { IsEmpty: true } => "has no line with USER:PASSWORD, so the site is closed to everybody",
+        var users when (users.UserWithForeignHash ?? users.UserWithPossibleHash) is { } user =>
+            $"may have a hash for {user}, but that text itself is the password: {HashAdvice}",
         { HasBlankAtColon: true } => "has a blank beside a colon, which is a part of the name or the password",
         _ => null,
     };
+
+    /// <summary>
+    /// Like <see cref="Check"/>, for a value that is not stored yet. A stored one keeps its meaning, whatever it looks like.
+    /// </summary>
+    public static string? CheckNew(byte[] value) => new UserList(Decode(value)).UserWithForeignHash is { } user
+        ? throw new InvalidDataException($"the line of {user} has a hash in a form that no ingress can check: {HashAdvice}")
+        : Check(value);
 
     public async Task OpenAsync(RoutingTable table, CancellationToken cancel)
     {

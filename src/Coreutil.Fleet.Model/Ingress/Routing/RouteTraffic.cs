@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Proxy.Control;
 
 namespace Coreutil.Fleet.Ingress.Routing;
@@ -8,23 +9,18 @@ namespace Coreutil.Fleet.Ingress.Routing;
 /// <param name="Milliseconds">The sum of the requests' durations.</param>
 public sealed record RouteHistory(string Route, long[] Requests, long[] Errors, long[] Milliseconds);
 
-/// <summary>Turns the counters of this machine's proxy into the history of an hour, and finds the routes with mostly errors.</summary>
+/// <summary>
+/// Turns the counters of this machine's proxy into the history of an hour, and finds the routes that fail their visitors.
+/// </summary>
 public sealed class RouteTraffic
 {
     private const int Minutes = 60;
 
-    /// <summary>Fewer errors could be one visitor at one broken page.</summary>
-    private const int FewestErrors = 5;
-
-    /// <summary>The window counts requests and not seconds, so that it suits both a quiet and a busy site.</summary>
-    private const int WindowRequests = 20;
-
-    private static readonly TimeSpan _errorLifetime = TimeSpan.FromMinutes(5);
     private readonly Lock _lock = new();
     private Dictionary<string, Tally> _routes = [];
     private int? _process;
 
-    public string[] Failing { get; private set; } = [];
+    public FailingRoute[] Failing { get; private set; } = [];
 
     /// <param name="process">The proxy. A new one counts from zero.</param>
     public void Add(int process, RouteTotals[] routes, DateTimeOffset now)
@@ -47,7 +43,7 @@ public sealed class RouteTraffic
             }
 
             _process = process;
-            Failing = [.. _routes.Where(route => route.Value.IsFailing).Select(route => route.Key)];
+            Failing = [.. _routes.Select(route => route.Value.Judge(route.Key, now)).OfType<FailingRoute>()];
         }
     }
 
@@ -66,36 +62,37 @@ public sealed class RouteTraffic
     private sealed class Tally
     {
         private readonly Bucket[] _ring = new Bucket[Minutes];
-        private readonly Queue<RouteTotals> _window = [];
-        private DateTimeOffset _lastRequest;
+
+        // One broken instance must not hide among the others, nor a page among its files. No endpoint stands for the whole route.
+        private Dictionary<(string? Endpoint, bool OnlyPages), VisitWindow> _windows = [];
 
         public RouteTotals? Last { get; set; }
 
-        public bool IsFailing => RecentErrors >= FewestErrors && RecentErrors * 2 > RecentRequests;
-
-        private long RecentRequests => _window.Sum(interval => interval.Requests);
-
-        private long RecentErrors => _window.Sum(interval => interval.Errors);
+        public FailingRoute? Judge(string route, DateTimeOffset now) => (
+            from window in _windows
+            where window.Key.Endpoint is null || Last!.Endpoints.Contains(window.Key.Endpoint)
+            let hasErrors = window.Value.HasErrors(now)
+            where hasErrors || window.Value.Hangs(now)
+            orderby window.Key.Endpoint is null, window.Key.Endpoint
+            select new FailingRoute(route, window.Key.Endpoint ?? "", Hangs: !hasErrors)).FirstOrDefault();
 
         public void Add(RouteTotals added, DateTimeOffset now)
         {
             var (minute, requests, errors, milliseconds) = BucketOf(MinuteOf(now));
             _ring[minute % Minutes] = new(minute, requests + added.Requests, errors + added.Errors, milliseconds + added.Milliseconds);
-            _lastRequest = added.Requests > 0 ? now : _lastRequest;
 
             // The errors of a route without an instance are another alert, or follow from a user's stop.
             bool wasServed = added.HasInstance && Last?.HasInstance != false;
-            if (!wasServed || now - _lastRequest > _errorLifetime)
+            _windows = _windows.Where(window => wasServed && !window.Value.IsExpired(now)).ToDictionary();
+            var groups =
+                from visits in wasServed ? added.Visits ?? [] : []
+                from endpoint in (string?[])[visits.Endpoint, null]
+                from onlyPages in visits.ArePages ? [true, false] : (bool[])[false]
+                group visits by (endpoint, onlyPages);
+            foreach (var visits in groups)
             {
-                _window.Clear();
-            }
-            else if (added.Requests > 0)
-            {
-                _window.Enqueue(added);
-                while (RecentRequests - _window.Peek().Requests >= WindowRequests)
-                {
-                    _window.Dequeue();
-                }
+                _windows.TryAdd(visits.Key, new());
+                _windows[visits.Key].Add(visits, now);
             }
         }
 

@@ -27,6 +27,8 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     /// <summary>All that an ingress answers for. A route prevails while a deployment turns it into a redirect, or back.</summary>
     public IEnumerable<RoutedService> Addresses => Routes.UnionBy(Redirects.Concat(FindReserved()), one => one.Route.Address);
 
+    internal RunningPlans Plans => field ??= new(snapshot);
+
     private IEnumerable<Job> Loaded => snapshot.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive);
 
     private IEnumerable<RoutedService> Redirects => FindOwners(Loaded, job => job.Application.Site.Redirects)
@@ -41,14 +43,14 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
         [.. snapshot.Jobs.Values.Where(job => job.Requirements.Service.IsWithdrawn && UnitName.Prefix(job.Name) == service)];
 
     /// <summary>
-    /// Returns the instances that get clients: the healthy ones, or else the busy ones. An instance on a vanished machine counts only while
-    /// its service has no other one. Then it can do no harm, and perhaps only its fleetd is gone.
+    /// Returns the instances that get clients: the healthy ones, or else the busy and lingering ones. An instance on a vanished machine
+    /// counts only while its service has no other one. Then it can do no harm, and perhaps only its fleetd is gone.
     /// </summary>
     public (PublishedState State, string Endpoint)[] FindServing(Job[] units)
     {
         var usable =
             from state in StatesOf(units)
-            let endpoint = state.Withdrawal is { Reason: WithdrawalReason.Busy } busy ? busy.Endpoint : state.Endpoint
+            let endpoint = state.IsBusy || state.IsLingering ? state.Withdrawal!.Endpoint : state.Endpoint
             where IsAddress(endpoint)
             group (state, endpoint) by (IsVanished: !MayLive(state.MachineId), IsBusy: state.Endpoint is null);
         return usable.MinBy(rank => rank.Key)?.ToArray() ?? [];
@@ -69,6 +71,10 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     /// <summary>Includes the units that were moved or destroyed, because they keep their clients until they are down.</summary>
     public IEnumerable<Withdrawal> FindWithdrawn(WithdrawalReason reason) =>
         snapshot.States.Where(state => IsWithdrawn(state, reason)).Select(state => state.Withdrawal!).DistinctBy(one => one.Endpoint);
+
+    /// <summary>True if the machine is drained, and the ingress of another one is ready to take its visitors.</summary>
+    public bool CanSpareIngress(string machineId) => snapshot.Drains.ContainsKey(machineId) && snapshot.Machines.Values
+        .Any(other => other is { Ingress.Error: null, LeavesWith: null } && !snapshot.Drains.ContainsKey(other.Id));
 
     /// <summary>A stopped service gives way to its successor in the application, which may fail to prune it.</summary>
     private static string FindOwner(Job[] claimants)
@@ -92,19 +98,23 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
             AllowsHttp: own.Exists(claim => !claim.Route.IsSecure),
             [.. own.Select(claim => claim.Job).DistinctBy(job => job.Name)]);
 
-    /// <summary>Returns the protected routes of unloaded units whose requests a wider route would get without the password.</summary>
+    /// <summary>
+    /// Returns the protected routes of unloaded units and of plans whose requests a wider route would get without the password.
+    /// </summary>
     private IEnumerable<RoutedService> FindReserved()
     {
         var unloaded = snapshot.Jobs.Values.Where(job => job is { TargetState: TargetState.Inactive, Application.Site.Password: not null });
         var served = new Lazy<HashSet<string>>(() => [.. Loaded.SelectMany(job => job.Application.Routes).Select(route => route.Address)]);
-        return FindOwners(unloaded, job => job.Application.Routes).Where(one => served.Value.Overlaps(one.Route.ListCoveringAddresses()));
+        return FindOwners(unloaded.Concat(Plans.Protected), job => job.Application.Routes)
+            .Where(one => served.Value.Overlaps(one.Route.ListCoveringAddresses()));
     }
 
     /// <summary>A copy that the engine has replaced never counts, so no clients write to two databases.</summary>
     private IEnumerable<PublishedState> StatesOf(Job[] units) =>
         from job in units
         from state in snapshot.StatesOf(job.Name)
-        where (job.IsGlobal || job.TargetMachine == state.MachineId) && IsOfPresentBoot(state)
+        let isMovingAway = state.IsLingering && job.TargetMachine is null
+        where (job.IsGlobal || job.TargetMachine == state.MachineId || isMovingAway) && IsOfPresentBoot(state)
         select state;
 
     private bool IsWithdrawn(PublishedState state, WithdrawalReason reason) => state.Withdrawal?.Reason == reason

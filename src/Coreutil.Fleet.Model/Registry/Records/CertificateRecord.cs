@@ -8,6 +8,9 @@ public sealed record CertificateRecord
     /// <summary>The last usable value, as <c>NAME:VERSION</c>. It stays in use while a newer one is missing or wrong.</summary>
     public string? Secret { get; init; }
 
+    /// <summary>Null in a record before 0.6.0.</summary>
+    public DateTimeOffset? Begins { get; init; }
+
     public DateTimeOffset? Expires { get; init; }
 
     /// <summary>The directory of the CA that has issued it. Null for a certificate of the user.</summary>

@@ -24,10 +24,14 @@ public sealed record IngressReport(string[] Draining, string[] Drained, string[]
 {
     public static IngressReport Empty { get; } = new([], [], [], []);
 
+    /// <summary>The lingering endpoints whose older requests have ended. They are also among the draining ones.</summary>
+    public string[] Settled { get => field ?? []; init; }
+
     public ClosedRoute[] Closed { get => field ?? []; init; }
 
     public bool IsSame(IngressReport other) => Draining.SequenceEqual(other.Draining) && Drained.SequenceEqual(other.Drained)
-        && Unreachable.SequenceEqual(other.Unreachable) && Pending.SequenceEqual(other.Pending) && Closed.SequenceEqual(other.Closed);
+        && Unreachable.SequenceEqual(other.Unreachable) && Pending.SequenceEqual(other.Pending) && Closed.SequenceEqual(other.Closed)
+        && Settled.SequenceEqual(other.Settled);
 }
 
 /// <summary>A route whose <c>RoutePassword=</c> admits nobody.</summary>

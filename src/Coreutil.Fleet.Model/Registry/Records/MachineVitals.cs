@@ -4,7 +4,7 @@ namespace Coreutil.Fleet.Registry.Records;
 /// What only a machine itself can see for the alerts. It travels with the machine's heartbeat, so it costs no write. It has no figure
 /// that changes on a healthy machine, because each change wakes the engine.
 /// </summary>
-/// <param name="FailingRoutes">The addresses for which this machine's ingress returns mostly 5xx.</param>
+/// <param name="FailingRoutes">The addresses that fail their visitors at this machine's ingress.</param>
 /// <param name="FailingFiles">The files that confd cannot update or reload.</param>
 /// <param name="FirstStart">When fleetd first ran on this disk. Only a member of the roster publishes it.</param>
 public sealed record MachineVitals(
@@ -13,10 +13,29 @@ public sealed record MachineVitals(
 {
     public static MachineVitals None { get; } = new([], [], []);
 
-    internal bool IsEmpty =>
-        this is { FullDisks: [], FailingRoutes: [], FailingFiles: [], IsConfdDown: false, LastBackup: null, FirstStart: null };
+    /// <summary>The details of <see cref="FailingRoutes"/>. Empty before 0.6.0.</summary>
+    public FailingRoute[] FailedVisits { get => field ?? []; init; }
+
+    public BlockedConnection[] BlockedConnections { get => field ?? []; init; }
+
+    /// <summary>Null unless the kernel has killed for lack of memory lately.</summary>
+    public MemoryKills? Kills { get; init; }
+
+    internal bool IsEmpty => this is { BlockedConnections: [], Kills: null }
+        and { FullDisks: [], FailingRoutes: [], FailingFiles: [], IsConfdDown: false, LastBackup: null, FirstStart: null };
 }
 
 /// <summary>A file system, with the percentages that <c>df</c> and <c>df -i</c> show.</summary>
 /// <param name="Size">In bytes.</param>
 public sealed record DiskUse(string Path, long Size, int Percent, int InodePercent);
+
+/// <param name="Endpoint">The instance that fails. Empty if only all of them together have enough visits to tell.</param>
+/// <param name="Hangs">False: the visitors get errors.</param>
+public sealed record FailingRoute(string Address, string Endpoint, bool Hangs);
+
+/// <summary>A container that the machine's firewall keeps from its <c>Connect=</c>.</summary>
+/// <param name="Text">Continues a sentence that begins with the unit's name, and ends with the missing rule.</param>
+public sealed record BlockedConnection(string Unit, string Text);
+
+/// <param name="Largest">The unit that has had the most memory around that time. Empty if none could be measured.</param>
+public sealed record MemoryKills(long Count, string Largest, long Bytes);

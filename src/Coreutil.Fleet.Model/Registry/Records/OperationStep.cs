@@ -11,8 +11,11 @@ public sealed record OperationStep(string Action, ImmutableArray<string> Units, 
     /// <summary>The machine that a move leaves.</summary>
     public string? From { get; init; }
 
-    /// <summary>The extra instance that serves during a move.</summary>
+    /// <summary>The extra instance that serves during a move or a restart.</summary>
     public string? Extra { get; init; }
+
+    /// <summary>Says why the unit lacks the extra instance that its file asks for.</summary>
+    public string? Warning { get; init; }
 
     /// <summary>A remark for people, such as the reason why a unit is skipped.</summary>
     public string? Note { get; init; }

@@ -26,4 +26,8 @@ public sealed record Withdrawal(string Endpoint, WithdrawalReason Reason, TimeSp
 
     /// <summary>The check of a busy instance has passed when it was given more time, so operations count the instance as healthy.</summary>
     public bool PassesLate { get; init; }
+
+    /// <summary>The stopping instance is the last one, and takes new requests until its older ones have ended.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsLingering { get; init; }
 }

@@ -6,6 +6,7 @@ using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Logging;
 using Coreutil.Core.ServiceManager;
 using Coreutil.Fleet;
@@ -37,6 +38,7 @@ internal static class FleetdCommand
             Array.ForEach(warnings, log.LogMisleadingSetting);
             var place = LocalCluster.Of(config);
             HashStoredToken(place, log);
+            OomScore.Protect();
             var manager = LocalUnitManager.Choose(context, config);
             await using var daemon = await FleetDaemon.StartAsync(
                 config, manager, stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), stop), log, context.Time, cancel);

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Coreutil.Applets.Unitd;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;
 using Coreutil.Supervisor;
@@ -21,10 +22,14 @@ internal static class LocalUnitManager
     {
         bool isSystemd = config.UnitManager == UnitManagerKind.Systemd
             || (config.UnitManager == UnitManagerKind.Auto && (config.SystemdUser || Directory.Exists("/run/systemd/system")));
-        return isSystemd
-            ? new SystemdUnitManager(
-                new SystemdOptions { UnitsDirectory = config.UnitsDirectory, IsUser = config.SystemdUser, Variable = context.Variable }, context.Time)
-            : Embedded(config);
+        var options = new SystemdOptions
+        {
+            UnitsDirectory = config.UnitsDirectory,
+            IsUser = config.SystemdUser,
+            Variable = context.Variable,
+            OomScore = OomScore.Raised,
+        };
+        return isSystemd ? new SystemdUnitManager(options, context.Time) : Embedded(config);
     }
 
     /// <summary>The state directory of the unitd that belongs to a fleetd or a node.</summary>

@@ -11,6 +11,7 @@ using Coreutil.Confd;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Logging;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
@@ -51,6 +52,7 @@ internal static partial class NodeCommand
     private static async Task RunPartsAsync(AppletContext context, NodeRequest request, ILoggerFactory logs, CancellationToken cancel)
     {
         var log = logs.CreateLogger("node");
+        OomScore.Protect();
         // fleetd and unitd check their directories too, but the store would have written by then.
         string unitd = LocalUnitManager.UnitdDirectoryIn(request.DataDirectory);
         if ((DirectoryFormat.Refusal(request.DataDirectory) ?? DirectoryFormat.Refusal(unitd)) is { } refusal)

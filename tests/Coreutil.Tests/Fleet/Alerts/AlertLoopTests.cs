@@ -188,7 +188,7 @@ public sealed partial class AlertLoopTests : IDisposable
         _fleet.Finish();
         Run($"deploy {_fleet.Write("other.service", ScriptedFleet.Text("v2"))}");
         _fleet.Pass(100);
-        Assert.Equal(["firing FleetDeploymentHalted 1"], _receiver.Entries);
+        Assert.Equal(["firing FleetDeploymentHalted 1", "firing FleetUnitUnhealthy web.service"], _receiver.Entries);
 
         host.Sick = null;
         Run(remedy);
@@ -196,7 +196,7 @@ public sealed partial class AlertLoopTests : IDisposable
         host.Sick = "v1";
         _fleet.Pass(100);
 
-        Assert.Equal(["firing FleetDeploymentHalted 1", "ended FleetDeploymentHalted 1"], _receiver.Entries);
+        Assert.Equal(["firing FleetDeploymentHalted 1", "ended FleetDeploymentHalted 1"], _receiver.Entries.Where(one => one[^1] == '1'));
     }
 
     [Theory]

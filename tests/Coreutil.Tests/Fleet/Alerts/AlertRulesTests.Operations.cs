@@ -75,7 +75,7 @@ public sealed partial class AlertRulesTests
 
     [Theory]
     [InlineData(null, "")]
-    [InlineData("port 80 is in use", "RouteIsDown a.test")]
+    [InlineData("port 80 is in use", "IngressIsDown m1, RouteIsDown a.test")]
     public void A_route_suffers_from_a_failed_ingress_and_not_from_a_closed_neighbour(string? error, string expected)
     {
         var report = IngressReport.Empty with { Closed = [new("b.test", "no users")] };

@@ -77,14 +77,14 @@ public sealed partial class AlertRulesTests
     }
 
     [Fact]
-    public void One_ingress_that_reaches_one_instance_is_enough()
+    public void One_ingress_that_reaches_one_instance_keeps_the_route_up_but_hides_no_fault()
     {
         Put(Instance(1), _running, "m1:1");
         Put(Instance(2), _running, "m1:2");
         Put(_machine with { Ingress = new(80, 443, HasAcme: true, "port 80 is in use") });
         Put(_machine with { Id = "m2", Ingress = _machine.Ingress! with { Report = IngressReport.Empty with { Unreachable = ["m1:1"] } } });
 
-        Assert.Equal("", Find());
+        Assert.Equal("IngressIsDown m1, InstanceUnreachable web@1.service", Find());
     }
 
     [Theory]

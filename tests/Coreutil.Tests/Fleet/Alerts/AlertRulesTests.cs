@@ -43,7 +43,7 @@ public sealed partial class AlertRulesTests
         Assert.Equal("RouteFails a.test", Find());
 
         Put(_machine with { Ingress = _machine.Ingress! with { Report = new([], [], ["10.0.0.1:80"], []) } });
-        Assert.Equal("RouteIsDown a.test", Find());
+        Assert.Equal("InstanceUnreachable web.service, RouteIsDown a.test", Find());
 
         Put(_machine);
         Put(web, _running);
@@ -57,6 +57,10 @@ public sealed partial class AlertRulesTests
     public void A_route_is_down_if_it_is_closed_or_its_only_ingress_is_too_old()
     {
         Put(Fleets.Job("web.service", "m1", demands: ["Port=80", "Route=http://a.test", "RoutePassword=team"]), _running, "10.0.0.1:80");
+        Assert.Equal("FleetUnitHasWarning web.service", Find());
+
+        var secret = new StoredSecret(new("team", "1"), new Dictionary<string, DateTimeOffset>());
+        _snapshot = _snapshot with { Secrets = _snapshot.Secrets.Add("team", secret) };
         Assert.Equal("", Find());
 
         var report = IngressReport.Empty with { Closed = [new("a.test", "no users")] };

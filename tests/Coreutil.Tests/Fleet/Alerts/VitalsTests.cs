@@ -70,44 +70,6 @@ public sealed class VitalsTests : IDisposable
     }
 
     [Fact]
-    public void A_route_fails_from_five_errors_until_half_of_its_requests_succeed_or_none_come()
-    {
-        Assert.False(Count(1000, 1000));
-        Assert.False(Count(1004, 1004));
-        Assert.True(Count(1005, 1005));
-        Assert.True(Count(1005, 1005));
-        Assert.False(Count(1025, 1015));
-        Assert.True(Count(1045, 1026));
-        _time.Advance(TimeSpan.FromMinutes(6));
-        Assert.False(Count(1045, 1026));
-    }
-
-    [Theory]
-    [InlineData(1, false)]
-    [InlineData(3, true)]
-    public void On_a_quiet_site_the_share_of_the_last_requests_counts(int errorsOfFour, bool fails)
-    {
-        Count(0, 0);
-        List<bool> results = [];
-        for (int request = 0, errors = 0; request < 60; request++)
-        {
-            errors += request % 4 < errorsOfFour ? 1 : 0;
-            results.Add(Count(1000 + request, errors));
-        }
-
-        Assert.Equal([fails], results.Skip(20).Distinct());
-    }
-
-    [Fact]
-    public void The_errors_of_a_route_without_an_instance_do_not_count()
-    {
-        Count(0, 0);
-
-        Assert.False(Count(50, 50, hasInstance: false));
-        Assert.False(Count(100, 99));
-    }
-
-    [Fact]
     public void The_history_continues_across_a_new_proxy_and_forgets_after_an_hour()
     {
         Count(100, 0);
@@ -147,7 +109,9 @@ public sealed class VitalsTests : IDisposable
     {
         Count(100, 0);
 
-        Assert.True(Count(5, 5));
+        Count(5, 5);
+
+        Assert.Equal(5, _traffic.Read(_time.GetUtcNow())[0].Requests[^1]);
     }
 
     [Fact]
@@ -162,21 +126,6 @@ public sealed class VitalsTests : IDisposable
         Assert.Equal((30, 3, 30), (history.Requests[^1], history.Errors[^1], history.Milliseconds[^1]));
     }
 
-    [Fact]
-    public void A_removed_route_fails_no_more()
-    {
-        Count(0, 0);
-        Assert.True(Count(9, 9));
-
-        _traffic.Add(process: 1, [], _time.GetUtcNow());
-
-        Assert.Empty(_traffic.Failing);
-    }
-
-    /// <summary>Returns true if the route fails after these totals.</summary>
-    private bool Count(int requests, int errors, bool hasInstance = true, int process = 1)
-    {
-        _traffic.Add(process, [new("a.test", requests, errors, requests, hasInstance)], _time.GetUtcNow());
-        return _traffic.Failing is ["a.test"];
-    }
+    private void Count(int requests, int errors, int process = 1) =>
+        _traffic.Add(process, [new("a.test", requests, errors, requests, HasInstance: true)], _time.GetUtcNow());
 }

@@ -24,6 +24,6 @@ public sealed class ContactTests
     {
         var flags = new Dictionary<string, string> { ["acme_email"] = "admin@example.com" };
 
-        Assert.Equal(warns, new HostSettings("", variables, file).FindRefusedContact(flags) is not null);
+        Assert.Equal(warns, new HostSettings("", variables, file).FindIngressMistake(flags) is not null);
     }
 }

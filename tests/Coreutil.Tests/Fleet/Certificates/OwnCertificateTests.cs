@@ -30,7 +30,7 @@ public sealed class OwnCertificateTests : IAsyncLifetime
         foreach (var end in (DateTimeOffset[])[_bench.Now.AddDays(30), _bench.Now.AddDays(60)])
         {
             string version = await SetAsync(PemOf(Host, end));
-            Assert.Equal(new() { Secret = version, Expires = end, RetryAt = end }, _bench.Record);
+            Assert.Equal(new() { Secret = version, Begins = end.AddYears(-1), Expires = end, RetryAt = end }, _bench.Record);
         }
 
         Assert.Empty(_bench.Ca.Requests);

@@ -101,7 +101,7 @@ public sealed class DeployPlanningTests
         _cluster.Run("a-one", Database("one"), on: "m1", app: "a");
         _cluster.Run("a-two", Database("two"), on: "m2", app: "a");
 
-        (await _cluster.RefusalOfAsync(Whole(("a-both", Database("one two"))))).Says("one service at a time");
+        (await _cluster.RefusalOfAsync(Whole(("a-both", Database("one two"))))).Says("first destroy a-one.service or a-two.service");
     }
 
     [Fact]

@@ -258,14 +258,15 @@ public sealed class IngressLoopTests : IAsyncLifetime
         var loop = NewLoop(new() { IsEnabled = true }, time);
         Machine.Run(loop.CountAsync);
 
-        foreach (int errors in (int[])[0, 10, 20])
+        foreach (int errors in (int[])[0, 10, 20, 30, 40])
         {
-            Proxy.Status = Proxy.Status with { Totals = [new("a.test", errors, errors, 0, HasInstance: true)] };
+            VisitTotals[] visits = [new("a", ArePages: false, 0, 10, 0)];
+            Proxy.Status = Proxy.Status with { Totals = [new("a.test", errors, errors, 0, HasInstance: true) { Visits = visits }] };
             time.Advance(interval);
             await time.UntilAwaitedAsync(interval);
         }
 
-        Assert.Equal(("a.test", 1), (Assert.Single(loop.Traffic.Failing), _changes));
+        Assert.Equal(("a.test", 1), (Assert.Single(loop.Traffic.Failing).Address, _changes));
     }
 
     [Fact]

@@ -49,6 +49,6 @@ public sealed class MachineProxiesTests : IAsyncDisposable
     private MachineProxies ProxiesOf(IngressConfig ingress)
     {
         var config = new FleetConfig { StateDirectory = Machine.PathOf(""), Ingress = ingress };
-        return new(config, Machine.Manager, _bench.Secrets, () => _bench.View, () => { }, Machine.Time, Machine.Log);
+        return new(config, "m1", Machine.Manager, _bench.Secrets, () => _bench.View, () => { }, Machine.Time, Machine.Log);
     }
 }

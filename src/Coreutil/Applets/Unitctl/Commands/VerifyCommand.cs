@@ -20,13 +20,15 @@ internal static class VerifyCommand
         var app = new AppOption("Check the files as 'fleetctl deploy --app' would");
         app.AddTo(command);
         var values = new ValueOptions(command);
+        var isStrict = new StrictOption();
+        command.Add(isStrict);
         command.SetAction(async (parsed, cancel) =>
         {
             string[] paths = parsed.GetRequiredValue(files);
             bool isDeployment = app.Read(parsed) is not null || values.AreGiven(parsed) || paths.Any(Directory.Exists);
             bool isClean = isDeployment
                 ? await VerifyDeploymentAsync(parsed, paths, cancel)
-                : await VerifyFilesAsync(session.Context, paths, cancel);
+                : await VerifyFilesAsync(session.Context, paths, parsed.GetValue(isStrict), cancel);
             return isClean ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
@@ -35,7 +37,7 @@ internal static class VerifyCommand
         {
             try
             {
-                var loader = values.CreateLoader(parsed, app.Read(parsed), session.Context.Out);
+                var loader = values.CreateLoader(parsed, app.Read(parsed), session.Context.Out, parsed.GetValue(isStrict));
                 await DeployTrial.RunAsync(session.Context, await loader.LoadAllAsync(paths, cancel), app.Read(parsed), cancel);
                 return !loader.HasErrors;
             }
@@ -47,7 +49,7 @@ internal static class VerifyCommand
         }
     }
 
-    private static async Task<bool> VerifyFilesAsync(AppletContext context, string[] files, CancellationToken cancel)
+    private static async Task<bool> VerifyFilesAsync(AppletContext context, string[] files, bool isStrict, CancellationToken cancel)
     {
         var verifier = new UnitVerifier(HostFacts.Specifiers());
         var sources = new List<UnitSource>();
@@ -57,7 +59,7 @@ internal static class VerifyCommand
             try
             {
                 var text = TypedUnitFile.Read(file);
-                isClean &= await VerifyFileAsync(context, verifier, file, text);
+                isClean &= await VerifyFileAsync(context, verifier, file, text, isStrict);
                 if (UnitSource.Parse(file, text) is UnitFileResult.Parsed parsed)
                 {
                     sources.Add(new(parsed.File, file, text));
@@ -79,7 +81,7 @@ internal static class VerifyCommand
         return isClean;
     }
 
-    private static async Task<bool> VerifyFileAsync(AppletContext context, UnitVerifier verifier, string file, TextFile read)
+    private static async Task<bool> VerifyFileAsync(AppletContext context, UnitVerifier verifier, string file, TextFile read, bool isStrict)
     {
         bool isClean = true;
         if (read.Warning is { } warning)
@@ -92,7 +94,7 @@ internal static class VerifyCommand
         var (name, path) = (Path.GetFileName(file), Path.GetFullPath(file));
         foreach (var problem in UnitFileProblems.Find(verifier, name, path, text))
         {
-            isClean &= problem.IsAdvice;
+            isClean &= !UnitFileProblems.Fails(problem, isStrict);
             await context.Out.WriteLineAsync($"{file}:{problem}");
         }
 

@@ -15,6 +15,27 @@ public sealed class ReservationTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Fact]
+    public void No_instance_joins_a_service_that_is_being_pruned()
+    {
+        _fleet.Type(_fleet.Deploy("a", ("old@", Text("v1", $"{Route}\nInstances=1"))));
+        _fleet.Hold(_fleet.Deploy("a", ("new@", Text("v2", $"{Route}\nInstances=1"))));
+
+        _fleet.Waits("scale a-old@ 2", "deployment 2");
+    }
+
+    [Fact]
+    public void Destroying_the_instance_under_test_is_no_pass()
+    {
+        _fleet.Type(_fleet.Deploy("a", ("w@", Text("v1", "Instances=2"))));
+        _fleet.Hold(_fleet.Deploy("a", ("w@", Text("v2", "Instances=2"))));
+        _fleet.Type("destroy a-w@1");
+        _fleet.Pass(30);
+
+        Assert.Matches("^a-w@2/m./v1$", _fleet.Running);
+        Assert.Matches("somebody has destroyed", _fleet.Progress.Failure);
+    }
+
+    [Fact]
     public void Production_repairs_itself_while_a_preview_deploys()
     {
         StartProduction();

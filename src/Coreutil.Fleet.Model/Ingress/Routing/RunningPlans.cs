@@ -1,0 +1,49 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Ingress.Routing;
+
+/// <summary>
+/// What the deployments under way mean for an ingress. They change one unit after the other, and no state in between may open a request
+/// that the old or the new files protect.
+/// </summary>
+internal sealed class RunningPlans
+{
+    private readonly RegistrySnapshot _snapshot;
+    private readonly HashSet<string?> _newFiles = [];
+    private readonly List<Job> _coming = [];
+    private readonly List<Job> _going = [];
+
+    public RunningPlans(RegistrySnapshot snapshot)
+    {
+        _snapshot = snapshot;
+        foreach (var deployment in snapshot.OpenDeployments)
+        {
+            var steps = deployment.Plan.Steps.Where(step => !step.IsCheck).ToList();
+            var (withOldFiles, withNewFiles) = deployment.IsRestoring ? (_coming, _going) : (_going, _coming);
+            withNewFiles.AddRange(FindProtected(steps.ToLookup(step => step.To, step => step.Unit)));
+            withOldFiles.AddRange(FindProtected(steps.ToLookup(step => step.From ?? "", step => step.Unit)));
+            withOldFiles.AddRange(FindProtected(deployment.Plan.Removals.ToLookup(one => one.From, one => one.Unit)));
+            _newFiles.UnionWith(steps.Select(step => step.To));
+        }
+    }
+
+    /// <summary>The units with each old and new file that has a password.</summary>
+    public IEnumerable<Job> Protected => _coming.Concat(_going);
+
+    /// <summary>Returns the password that the address will have in the end, or null.</summary>
+    public string? FindPassword(Route route) =>
+        _coming.Find(job => job.Application.Routes.Any(one => one.Address == route.Address))?.Application.Site.Password;
+
+    public bool Brings(Job running) => _newFiles.Count > 0 && _newFiles.Contains(SurgeMark.SourceOf(running));
+
+    private IEnumerable<Job> FindProtected(ILookup<string, string> unitsByFile) =>
+        from units in unitsByFile
+        let stored = _snapshot.FindFile(units.Key)
+        where stored?.Text.Contains(XFleetTable.RoutePassword.Name, StringComparison.Ordinal) == true
+        from unit in units.Distinct()
+        let job = _snapshot.Jobs.GetValueOrDefault(unit)?.With(stored) ?? Job.Planned(unit, stored, TargetState.Inactive)
+        where job.Application.Site.Password is not null
+        select job;
+}
