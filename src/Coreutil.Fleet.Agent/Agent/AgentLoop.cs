@@ -439,10 +439,7 @@ public sealed class AgentLoop(
         switch (task)
         {
             case AgentTask.Unload unload:
-                await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, _isPurging, cancel);
-                repairs.Forget(name);
-                retries.Forget(name);
-                return true;
+                return await UnloadAsync(name, unload.IsReplacing, cancel);
             case AgentTask.Load load:
                 await LoadAsync(load, cancel);
                 return true;
@@ -464,6 +461,28 @@ public sealed class AgentLoop(
             default:
                 throw new InvalidOperationException("unknown task");
         }
+    }
+
+    /// <summary>Returns false if an abort has brought the present file back while the unit lingered.</summary>
+    private async Task<bool> UnloadAsync(string name, bool isReplacing, CancellationToken cancel)
+    {
+        string? hash = units.Current.GetValueOrDefault(name)?.Hash;
+        if (!IsCutOff && !_isPurging)
+        {
+            await stops.LingerAsync(name, IsCalledOff, cancel);
+        }
+
+        if (IsCalledOff())
+        {
+            return false;
+        }
+
+        await stops.UnloadAsync(name, isReplacing, IsCutOff, _isPurging, cancel);
+        repairs.Forget(name);
+        retries.Forget(name);
+        return true;
+
+        bool IsCalledOff() => isReplacing && Volatile.Read(ref _orders)?.Units.Any(one => one.Name == name && one.Hash == hash) == true;
     }
 
     private bool IsLaunchWanted(string name) =>

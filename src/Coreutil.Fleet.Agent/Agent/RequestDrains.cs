@@ -20,7 +20,7 @@ public sealed partial class RequestDrains(
     private static readonly TimeSpan _registryTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Lets a last instance serve until its present requests have ended, so that one slow visitor keeps nobody waiting.</summary>
-    public async Task LingerAsync(KeyValuePair<string, LocalUnit>[] group, CancellationToken cancel)
+    public async Task LingerAsync(KeyValuePair<string, LocalUnit>[] group, Func<bool> isCalledOff, CancellationToken cancel)
     {
         var last = new List<KeyValuePair<string, LocalUnit>>();
         foreach (var unit in group.Where(unit => unit.Value.Service.DrainTimeout > TimeSpan.Zero && health.IsServing(unit.Key)))
@@ -41,7 +41,8 @@ public sealed partial class RequestDrains(
 
         bool IsLast(string unit) => DrainRules.IsLast(registry.Snapshot, unit, machineId);
 
-        bool IsVoluntary() => DrainRules.IsVoluntary(registry.Snapshot, group[0].Key, machineId, group[0].Value.IsExtra, time.GetUtcNow());
+        bool IsVoluntary() =>
+            !isCalledOff() && DrainRules.IsVoluntary(registry.Snapshot, group[0].Key, machineId, group[0].Value.IsExtra, time.GetUtcNow());
     }
 
     /// <param name="group">The unit that is stopped, followed by those that stop with it.</param>

@@ -44,9 +44,14 @@ public sealed class UnitStops(
         return held;
     }
 
+    /// <inheritdoc cref="RequestDrains.LingerAsync"/>
+    public Task LingerAsync(string name, Func<bool> isCalledOff, CancellationToken cancel) =>
+        drains.LingerAsync(GroupOf(name), isCalledOff, cancel);
+
     /// <summary>Returns false if the stop was called off during the delay. The unit then keeps running, and is announced again.</summary>
     public async Task<bool> StopAsync(string name, Func<bool> isCalledOff, CancellationToken cancel)
     {
+        await LingerAsync(name, isCalledOff, cancel);
         using var retirement = await RetireAsync(GroupOf(name), isUrgent: false, cancel);
         if (isCalledOff())
         {
@@ -168,16 +173,8 @@ public sealed class UnitStops(
             states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
     }
 
-    private async Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] group, bool isUrgent, CancellationToken cancel)
-    {
-        if (isUrgent)
-        {
-            return await health.RetireAsync(group, Task.CompletedTask, cancel);
-        }
-
-        await drains.LingerAsync(group, cancel);
-        return await health.RetireAsync(group, drains.WaitAsync(group, cancel), cancel);
-    }
+    private Task<IDisposable> RetireAsync(KeyValuePair<string, LocalUnit>[] group, bool isUrgent, CancellationToken cancel) =>
+        health.RetireAsync(group, isUrgent ? Task.CompletedTask : drains.WaitAsync(group, cancel), cancel);
 
     private async Task FenceUnitsAsync(string[] names, TaskFailures failures, CancellationToken cancel)
     {
@@ -192,6 +189,11 @@ public sealed class UnitStops(
     /// <summary>Stops the unit for a restart. Returns its record when it is down, or null if it must not start or does not stop.</summary>
     private async Task<LocalUnit?> InterruptAsync(string name, bool isRepair, CancellationToken cancel)
     {
+        if (!isRepair)
+        {
+            await LingerAsync(name, isCalledOff: () => false, cancel);
+        }
+
         using var retirement = await RetireAsync(GroupOf(name), isUrgent: isRepair, cancel);
         LocalUnit interrupted;
         using (await _turns.TakeAsync(cancel))

@@ -169,6 +169,8 @@ internal sealed class AlertTracker(AlertLedger stored)
         var age = _fired.Values.Any(fired => now - fired.Told >= _reminder) ? _reminder / 2 : _reminder;
         var due =
             _fired.Values.Where(fired => fired.Told is null || (fired.HasEnded ? !MayReturn(fired.Alert, now) : now - fired.Told >= age));
+        // A site that may be down again in a moment is not introduced by its end.
+        due = due.Select(fired => fired with { HasEnded = fired.HasEnded && !MayReturn(fired.Alert, now) });
         return [.. due.OrderByDescending(IsUrgentNews).ThenBy(fired => fired.Told)];
     }
 

@@ -81,7 +81,9 @@ public sealed partial class RegistryOperations
             return status;
         }
 
-        return status with { IsDraining = true, Waiting = $"{status.Waiting}; the requests of {string.Join(", ", units)} end first" };
+        // Other applications may be stopping too. Those are named only if the present step is not the one that waits.
+        string named = units.Contains(status.Current?.Unit) ? status.Current!.Unit : string.Join(", ", units);
+        return status with { IsDraining = true, Waiting = $"{status.Waiting}; the requests of {named} end first" };
     }
 
     public async Task<OperationStatus> AbortAsync(string id, CancellationToken cancel)

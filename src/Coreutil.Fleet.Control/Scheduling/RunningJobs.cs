@@ -12,7 +12,7 @@ internal static class RunningJobs
     /// </summary>
     public static string? WhyBusy(ClusterState state, Instance instance)
     {
-        bool isRunning = state.Jobs.TryGetValue(instance.Unit, out var job) && RunningJobs.IsRunning(state, job, instance.Machine);
+        bool isRunning = state.Jobs.TryGetValue(instance.Unit, out var job) && IsRunning(state, job, instance.Machine);
         return isRunning ? $"{instance.Unit} has not finished its command" : null;
     }
 

@@ -263,6 +263,7 @@ public static class XFleetTable
     {
         Expected = SecretVersion.FormOfName,
         Needs = Route,
+        UselessOn = unit => unit.Application.Routes.Any(route => route.IsSecure) ? null : "a unit without an https route",
     });
 
     public static XFleetSetting<string> RoutePassword { get; } = Add<string>(new("RoutePassword", SecretName)

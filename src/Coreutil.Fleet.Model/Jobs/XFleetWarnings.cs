@@ -35,13 +35,19 @@ public static class XFleetWarnings
         {
             var setting = rule.Setting!;
             string? warning = new XFleetValueWarnings(instance, rule.Option, setting).Find()
-                ?? WhyOverridden(rule, counting[setting.Name])
+                ?? FindSwallowed(rule.Option).Select(lost => $"{lost.Name}= has no effect: remove the backslash before it").FirstOrDefault()
+?? WhyOverridden(rule, counting[setting.Name])
                 ?? WhyUnused(setting, requirements, byKind);
             if (warning is not null)
             {
                 string value = rule.Option.Value.Replace("\\\n", " ", StringComparison.Ordinal);
                 yield return (rule.Line, $"{rule.Option.Name}={value}: {warning}", false);
             }
+        }
+
+        if (!unit.Contains('@', StringComparison.Ordinal) && byKind[XFleetTable.Instances.Name].LastOrDefault() is { } instances)
+        {
+            yield return (instances.Line, "Instances= has no effect on a unit that is no template: add an @ to the file's name", false);
         }
 
         // submit stores any value, and a placeholder may still become a number.
@@ -63,6 +69,13 @@ public static class XFleetWarnings
             yield return (refused.Line, $"{refusal}: fleet refuses the unit", true);
         }
     }
+
+    /// <summary>Returns the settings of fleet that a stray backslash has made a part of this value.</summary>
+    public static IEnumerable<UnitOption> FindSwallowed(UnitOption option) =>
+        from line in option.Value.Split("\\\n").Skip(1)
+        let parts = line.Split('=', 2, StringSplitOptions.TrimEntries)
+        where parts.Length == 2 && XFleetTable.Find(parts[0]) is not null
+        select option with { Name = parts[0], Value = parts[1] };
 
     /// <inheritdoc cref="ContainerProblems"/>
     public static IEnumerable<ContainerProblem> FindInContainer(string unit, UnitFile file) =>

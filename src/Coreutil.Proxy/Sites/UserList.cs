@@ -8,6 +8,8 @@ namespace Coreutil.Proxy.Sites;
 /// <summary>The secret of <c>RoutePassword=</c>: lines of <c>USER:PASSWORD</c>, where a password may be a bcrypt hash.</summary>
 public sealed partial class UserList
 {
+    private const int BcryptLength = 60;
+
     private readonly Dictionary<string, string> _passwords = new(StringComparer.Ordinal);
     private readonly string? _anyHash;
 
@@ -38,6 +40,10 @@ public sealed partial class UserList
     public string? UserWithPossibleHash => FindPlainUser(PossibleHash());
 
     public bool HasBlankAtColon => _passwords.Any(login => char.IsWhiteSpace(login.Key[^1]) || char.IsWhiteSpace(login.Value[0]));
+
+    /// <summary>A line looks like that of a .env file, or seems to end with a comment.</summary>
+    public bool HasStrayText =>
+        _passwords.Any(login => login.Key.Contains('=', StringComparison.Ordinal) || login.Value.Contains(" #", StringComparison.Ordinal));
 
     /// <param name="source">The client's address, by which its wrong guesses are counted.</param>
     internal async ValueTask<bool> AcceptsAsync(string user, string password, string source, Passwords hashes, CancellationToken cancel)
@@ -104,6 +110,11 @@ public sealed partial class UserList
         if (password is ['$', '$', ..] && AnyHash().IsMatch(password.AsSpan(1)))
         {
             return "has a hash with $$ for each $, as in a Compose file";
+        }
+
+        if (password.Length > BcryptLength && Bcrypt().IsMatch(password.AsSpan(0, BcryptLength)))
+        {
+            return "has more text after its hash, such as a quote, a comment or another user";
         }
 
         if (AnyHash().IsMatch(password) && !Bcrypt().IsMatch(password))

@@ -63,6 +63,13 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
             }));
         }
 
+        var strays = content.Options.DistinctBy(placed => placed.Option.Section).Where(placed => IsOfOtherType(placed.Option, name));
+        foreach (var stray in strays)
+        {
+            string what = $"[{stray.Option.Section}] has no effect in a .{UnitName.Suffix(name)} file: give it a file of its own";
+            problems.Add(new(stray.Line, stray.Column, what) { IsAdvice = true });
+        }
+
         // A problem of the whole section is reported at its first line. Problems of single lines are reported above.
         var definition = Load(name, path, text);
         int line = content.Options.FirstOrDefault(placed => placed.Option.Section == UnitDefinitionLoader.OwnSection(name)).Line;
@@ -85,8 +92,12 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
         refusal.EndsWith("Refusing.", StringComparison.Ordinal)
         && !definition.Ignored.Any(setting => setting == "SuccessAction" || setting.StartsWith("Listen", StringComparison.Ordinal));
 
+    private static bool IsOfOtherType(UnitOption option, string name) => option.Section is not ("Unit" or "Install")
+        && KnownSettings.HasSection(option.Section)
+        && option.Section != UnitDefinitionLoader.OwnSection(name);
+
     private static bool HasOneThatBeginsWith(SortedSet<string> texts, string beginning) =>
-        texts.GetViewBetween(beginning, beginning + char.MaxValue).Min is not null;
+            texts.GetViewBetween(beginning, beginning + char.MaxValue).Min is not null;
 
     private UnitDefinition Load(string name, string path, string text) => new UnitDefinitionLoader(specifiers).Load(name, new UnitSources(path, text, [], [], []));
 

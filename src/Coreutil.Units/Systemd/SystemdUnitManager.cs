@@ -42,7 +42,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     // By object path, with the last count of restarts that systemd reported. A unit is watched from its first read until it is unloaded.
     private readonly ConcurrentDictionary<string, (string Name, int Restarts)> _watched = new(StringComparer.Ordinal);
 
-    // For each watched service: whether it has failed since its last restart, and whether the run before that one has ended well.
+    // For each watched service: whether its last signal has told a failure, and whether the run before its last restart has ended well.
     private readonly ConcurrentDictionary<string, (bool HasFailed, bool WasClean)> _results = new(StringComparer.Ordinal);
 
     // For each watched unit: the time of its last change of state, and its job.
@@ -103,9 +103,16 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     public async Task UnloadAsync(string name, CancellationToken cancel)
     {
         await IgnoreUnknownAsync(() => _calls.StopAsync(name, cancel), "stop", name);
-        if (!await IsDownWithinAsync(name, _stopPatience, cancel))
+        bool isDown = await IsDownWithinAsync(name, _stopPatience, cancel);
+        if (!isDown && _isHostStopping)
         {
-            await (_isHostStopping ? CallAsync("stop", name, () => EndDeadlockAsync(name, cancel)) : Task.CompletedTask);
+            // The next attempt could not see the end, because its own stop waits for its turn again.
+            await CallAsync("stop", name, () => EndDeadlockAsync(name, cancel));
+            isDown = await IsDownWithinAsync(name, _stopPatience, cancel);
+        }
+
+        if (!isDown)
+        {
             throw new SystemdException($"{name} is still stopping: its file is removed when it is down");
         }
 
@@ -313,8 +320,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private void NoteResult(string path, bool hasFailed, long newRestarts)
     {
         var known = _results.GetValueOrDefault(path);
-        hasFailed |= known.HasFailed;
-        _results[path] = newRestarts == 0 ? (hasFailed, known.WasClean) : (false, newRestarts == 1 && !hasFailed);
+        bool wasClean = newRestarts == 1 && !hasFailed && !known.HasFailed;
+        _results[path] = (hasFailed, newRestarts == 0 ? known.WasClean : wasClean);
     }
 
     private void CountRestarts(string path, int restarts)

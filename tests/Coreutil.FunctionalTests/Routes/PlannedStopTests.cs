@@ -59,6 +59,26 @@ public sealed class PlannedStopTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_abort_leaves_a_lingering_instance_running()
+    {
+        await _site.StartAsync(StoreKind.BuiltIn, validity: null);
+        await WriteAsync("app", "Route=http://127.0.0.1\nDrainTimeoutSec=600");
+
+        await _site.RunAsync($"""
+            trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+            sed -i "/^ExecStart=/i ExecStopPost=/bin/touch $PWD/stopped" app.service
+            fleetctl deploy --wait 0s app.service
+            curl -s --noproxy '*' 127.0.0.1:{_site.Ports[0].Http}/poll &
+            sleep 2
+            sed -i s/=first/=second/ app.service
+            fleetctl deploy app.service &
+            until fleetctl why app | grep 'requests under way'; do sleep 0.5; done
+            fleetctl rollback --abort
+            [ ! -e stopped ]
+            """);
+    }
+
+    [Fact]
     public async Task Chromium_gets_all_files_of_a_Vite_build_during_ten_releases()
     {
         Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak --target visitors runs this test");
@@ -95,7 +115,7 @@ public sealed class PlannedStopTests : IAsyncDisposable
           echo "<title>$release</title><script type=module src=/main.js></script>" >index.html
           echo "import './main.css'; window.release = $release" >main.js
           echo "body { order: $release }" >main.css
-          node {{await NpmPackages.InstallAsync("vite@5.4.21")}}/vite/bin/vite.js build --outDir $release
+          node {{await NpmPackages.InstallAsync("vite@5.4.21")}}/vite/bin/vite.js build --outDir ./$release
         done
         """);
 

@@ -8,7 +8,7 @@ internal sealed class RouteSite : IAsyncDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly List<IAsyncDisposable> _parts = [];
     private readonly (int Acme, int Management, int Challenge) _ca = (FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
-    private string _acme = "";
+    private string[] _acme = [];
 
     public (int Http, int Https)[] Ports { get; } = [.. Enumerable.Range(0, 3).Select(_ => (FreePorts.Next(), FreePorts.Next()))];
 
@@ -24,7 +24,7 @@ internal sealed class RouteSite : IAsyncDisposable
     /// <param name="validity">Null: the site has no CA.</param>
     public async Task StartAsync(StoreKind store, TimeSpan? validity)
     {
-        _acme = validity is null ? "" : $"https://127.0.0.1:{_ca.Acme}/dir";
+        _acme = validity is null ? [] : [$"--acme-url=https://127.0.0.1:{_ca.Acme}/dir"];
         await TestCertificates.MakeAsync(_directory);
         var cluster = await FleetCluster.StartAsync(_directory, store, machines: 0);
         _parts.Add(cluster);
@@ -44,7 +44,7 @@ internal sealed class RouteSite : IAsyncDisposable
     public Task StartMachineAsync(int number) => Machines[number].StartAsync(
     [
         "--agent-ttl=20s", "--etcd-request-timeout=10", "--secret-key-file=/etc/os-release", "--ingress=true",
-        $"--ingress-ports={Ports[number].Http},{Ports[number].Https}", $"--acme-url={_acme}",
+        $"--ingress-ports={Ports[number].Http},{Ports[number].Https}", .. _acme,
         $"--credentials-dir={_directory["credentials"]}", .. Options,
     ]);
 

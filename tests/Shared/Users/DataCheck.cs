@@ -91,7 +91,8 @@ internal sealed class DataCheck
     {
         var earlier = sight.Starts.Where(other => other.Data == start.Data && other.Serial < start.Serial).ToList();
         var neighbours = earlier.FindAll(other => start.Beside.Contains(other.Serial));
-        if (earlier.Find(other => other.Tag.Data != start.Tag.Data && !_inherited.Contains(other.Serial)) is { } stranger)
+        var writers = earlier.FindAll(other => other.Machine == start.Machine || !_warned.Contains(start.Unit));
+        if (writers.Find(other => other.Tag.Data != start.Tag.Data && !_inherited.Contains(other.Serial)) is { } stranger)
         {
             return $"mixed: {start} has got the data of {stranger}";
         }
@@ -151,7 +152,8 @@ internal sealed class DataCheck
         }
 
         var siblings = _newest.Values.Where(use => use.Unit.StartsWith($"{unit.Stem}@", StringComparison.Ordinal));
-        var left = siblings.FirstOrDefault(use => string.CompareOrdinal(use.Unit, unit.Name) < 0 && step.After.Find(use.Unit) is null);
+        var unused = siblings.Where(use => !step.After.Running.Any(heir => heir.Data == use.Data));
+        var left = unused.FirstOrDefault(use => string.CompareOrdinal(use.Unit, unit.Name) < 0 && step.After.Find(use.Unit) is null);
         return left is null || _chosen.ContainsKey(left.Data) ? null : $"number: {start} is new, while nothing uses the data of {left}";
     }
 

@@ -76,7 +76,7 @@ internal sealed class ResultCheck
         ListedUnit[] named = [.. order.Units.Select(sight.Find).OfType<ListedUnit>()];
         return order.Verb switch
         {
-            "deploy" => order.Files.SelectMany(file => JudgeFile(file, order, sight)).Concat(FindUnpruned(order, sight)),
+            "deploy" => order.Files.SelectMany(file => JudgeFile(file, order, sight, output)).Concat(FindUnpruned(order, sight)),
             "submit" => order.Units.Where(name => !IsStored(name, sight)).Select(name => $"{name} is not stored"),
             "destroy" => named.Select(unit => $"{unit.Name} is still stored"),
             "start" => named.Where(unit => !unit.IsLaunched).Select(unit => $"{unit.Name} is {unit.Desired}"),
@@ -94,12 +94,14 @@ internal sealed class ResultCheck
         };
     }
 
-    private IEnumerable<string> JudgeFile(UserFile file, Order order, Sight sight)
+    private IEnumerable<string> JudgeFile(UserFile file, Order order, Sight sight, string output)
     {
         var units = sight.Units.Where(unit => unit.Tag == file.Tag && !unit.Name.Has("-run-") && IsDeployed(unit, order)).ToList();
 
         // The extra instance of a drain or a restart is not the deployment's.
         units.RemoveAll(unit => unit.Text.Has("\nDeployment=0\n") || unit.Text.Has("\nDeployment=-1\n"));
+        // A service takes the name of its adopted timer. As in each rename, the old unit stays without --prune.
+        units.RemoveAll(unit => output.Has($"{unit.Name} has no file any more, but stays, because only --prune"));
         int count = units.Count(unit => !unit.IsTemplate);
         int wanted = Math.Max(1, file.Instances);
         if (count < wanted || (count > wanted && file.Tag.Data.Length == 0))

@@ -52,12 +52,15 @@ internal sealed class LostPasswordRule : IAdmissionRule
         }
 
         bool isPublic = old is { Application.Routes.IsEmpty: false } || before.Find(route)?.Route.Address == route.Address;
-        if (isPublic || UnitText.Read(job.Unit.Text).FirstOrDefault(IsMeantAsPassword) is not { } line)
+        var options = isPublic ? [] : UnitText.Read(job.Unit.Text);
+        if (options.FirstOrDefault(IsMeantAsPassword) is { } line)
         {
-            return null;
+            return $"{line.Name}= in [{line.Section}] has no effect, so {route} would be public: write RoutePassword= into [X-Fleet]";
         }
 
-        return $"{line.Name}= in [{line.Section}] has no effect, so {route} would be public: write RoutePassword= into [X-Fleet]";
+        return options.FirstOrDefault(option => XFleetWarnings.FindSwallowed(option).Any(IsMeantAsPassword)) is { } continued
+            ? $"RoutePassword= only continues {continued.Name}=, so {route} would be public: remove the backslash before it"
+            : null;
     }
 
     private static bool IsMeantAsPassword(UnitOption option) =>

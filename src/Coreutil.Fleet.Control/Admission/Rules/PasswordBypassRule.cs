@@ -16,10 +16,12 @@ internal sealed class PasswordBypassRule : IAdmissionRule
             return [];
         }
 
+        var before = new RequestMap(present.Values);
         var after = new RequestMap(outcome.Units.Values);
         var guards = after.Owners.Where(owner => owner.IsProtected && hosts.Contains(owner.Route.Host));
-        return FindUncovered(new(present.Values), after)
-            .Concat(guards.SelectMany(guard => FindOtherHosts(guard, after).Concat(FindOpenPrefixes(guard, after))))
+        return FindUncovered(before, after)
+            .Concat(guards.SelectMany(guard => FindOtherHosts(guard, before, after).Concat(FindOpenPrefixes(guard, after))))
+            .Distinct()
             .Select(text => new Violation(text, text) { Weight = Weight.Warning });
     }
 
@@ -31,13 +33,13 @@ internal sealed class PasswordBypassRule : IAdmissionRule
         where heir is { IsProtected: false } && heir.Route.Address != guard.Route.Address
         select $"{guard.Route} loses its password, because {heir.Job.Service} gets its requests: keep that Route= if it must stay closed";
 
-    /// <summary>The program that has the rest of the host may serve the prefix too, and its other hosts lead there.</summary>
-    private static IEnumerable<string> FindOtherHosts(RequestMap.Owner guard, RequestMap map) =>
-        from wider in map.OwnersOf(guard.Route.Host)
+    /// <summary>The program that has or had the rest of the host may serve the prefix too, and its other hosts lead there.</summary>
+    private static IEnumerable<string> FindOtherHosts(RequestMap.Owner guard, RequestMap before, RequestMap after) =>
+        from wider in after.OwnersOf(guard.Route.Host).Concat(before.OwnersOf(guard.Route.Host))
         where !wider.IsProtected && wider.Covers(guard.Route)
-        from route in wider.Job.Application.Routes
-        let request = route with { Prefix = guard.Route.Prefix }
-        where map.Find(request)?.Job.Service == wider.Job.Service
+        from open in after.OwnedBy(wider.Job.Service)
+        let request = open.Route with { Prefix = guard.Route.Prefix }
+        where !open.IsProtected && after.Find(request) == open
         select $"{request} reaches {wider.Job.Service} without the password of {guard.Route}: add Route={request} to {guard.Job.Service}";
 
     private static IEnumerable<string> FindOpenPrefixes(RequestMap.Owner guard, RequestMap map) =>

@@ -18,8 +18,10 @@ internal sealed class RequestMap(IEnumerable<Job> jobs)
     /// <summary>A host with routes of its own uses none of its wildcard.</summary>
     public IEnumerable<Owner> OwnersOf(string host) => _byHost[_byHost.Contains(host) ? host : $"*.{host.Split('.', 2)[^1]}"];
 
+    public IEnumerable<Owner> OwnedBy(string service) => Owners.Where(owner => owner.Job.Service == service);
+
     public Owner? Find(Route request) =>
-        OwnersOf(request.Host).Where(owner => owner.Covers(request)).MaxBy(owner => owner.Route.Prefix.Length);
+            OwnersOf(request.Host).Where(owner => owner.Covers(request)).MaxBy(owner => owner.Route.Prefix.Length);
 
     public sealed record Owner(Job Job, Route Route)
     {

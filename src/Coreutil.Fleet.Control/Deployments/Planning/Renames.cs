@@ -66,12 +66,14 @@ internal static class Renames
         select heir.Name;
 
     /// <summary>
-    /// Returns a refusal if a halted rename has left one of these units unloaded. A deployment would take that for the user's wish, and
+    /// Returns a refusal if a failed rename has left one of these units unloaded. A deployment would take that for the user's wish, and
     /// would succeed without the service.
     /// </summary>
     public static string? WhyUnfinished(HashSet<string> units, RegistrySnapshot snapshot)
     {
-        foreach (var (number, plan, _) in snapshot.Deployments.Values.Where(one => one.Progress.Phase == OperationPhase.Halted))
+        var unfinished = snapshot.Deployments.Values
+            .Where(one => one.Progress is { Phase: OperationPhase.Halted } or { Phase: OperationPhase.Done, Error: not null });
+        foreach (var (number, plan, _) in unfinished)
         {
             foreach (var step in plan.Steps.Where(step => step.Renames is { Target: not TargetState.Inactive }))
             {

@@ -26,6 +26,7 @@ public sealed class RoutePasswords(ISecretSource secrets)
         var users when (users.UserWithForeignHash ?? users.UserWithPossibleHash) is { } user =>
             $"may have a hash for {user}, but that text itself is the password: {HashAdvice}",
         { HasBlankAtColon: true } => "has a blank beside a colon, which is a part of the name or the password",
+        { HasStrayText: true } => "has a name with = or a password with #, and all of a line counts: write only USER:PASSWORD",
         _ => null,
     };
 

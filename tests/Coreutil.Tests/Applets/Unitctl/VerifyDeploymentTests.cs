@@ -71,6 +71,20 @@ public sealed class VerifyDeploymentTests : IDisposable
         Assert.Equal(code, exit);
     }
 
+    [Theory]
+    [InlineData("Surg=true")]
+    [InlineData("Instances=2")]
+    [InlineData("Port=auto\nRoute=http://a.test\nRouteCertificate=pem")]
+    public async Task A_line_without_effect_fails_only_a_strict_verification(string line)
+    {
+        string file = _fleet.Files(("a", Text("sh", line)));
+
+        var (lenient, _, _) = await ProgramRun.OfAsync($"unitctl verify {file}");
+        var (strict, _, _) = await ProgramRun.OfAsync($"unitctl verify --strict {file}");
+
+        Assert.Equal((0, 1), (lenient, strict));
+    }
+
     [Fact]
     public async Task What_a_cluster_may_have_is_no_error()
     {

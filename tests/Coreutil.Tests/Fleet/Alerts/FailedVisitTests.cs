@@ -85,6 +85,22 @@ public sealed class FailedVisitTests
         Assert.Equal(messages, _toldEnds.Count);
     }
 
+    [Fact]
+    public void An_outage_that_ends_before_its_message_is_first_told_as_firing()
+    {
+        for (; _second < 300; _second += 2)
+        {
+            if (_second == 10)
+            {
+                _tracker.OnAttempt(Now);
+            }
+
+            Look(AlertKind.RouteDown, _second < 40);
+        }
+
+        Assert.Equal([false, true], _toldEnds);
+    }
+
     private VisitTotals[] VisitsOf(string traffic) => traffic switch
     {
         "good" => [new("a", ArePages: true, 50, 0, 0)],

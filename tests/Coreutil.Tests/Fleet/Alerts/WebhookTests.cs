@@ -37,6 +37,19 @@ public sealed class WebhookTests
     }
 
     [Fact]
+    public async Task A_monitor_that_does_not_know_the_check_is_no_delivery()
+    {
+        await using var monitor = await LoopbackServer.StartAsync(http =>
+        {
+            byte[] body = [.. "OK (not found)"u8];
+            http.Response.ContentLength = body.Length;
+            return http.Response.Body.WriteAsync(body).AsTask();
+        });
+
+        Assert.Matches("does not know", await PostAsync(monitor.Url));
+    }
+
+    [Fact]
     public void Only_the_secret_of_the_alerts_needs_a_URL()
     {
         var snapshot = new RegistrySnapshot { AlertSetting = new("pager", default) };

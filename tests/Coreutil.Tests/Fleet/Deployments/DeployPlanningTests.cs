@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
@@ -124,6 +125,16 @@ public sealed class DeployPlanningTests
         _cluster.AddDeployment(OperationPhase.Done, DeployStep.Replacing(old, "later"));
 
         Assert.Null(Renames.WhyUnfinished([old.Name], _cluster.Registry));
+    }
+
+    [Fact]
+    public void A_rename_that_has_ended_before_its_removals_blocks_its_old_unit_too()
+    {
+        var old = HaltRename();
+        var rename = _cluster.Registry.Deployments.Values.Last();
+        _cluster.Set(rename with { Progress = rename.Progress with { Phase = OperationPhase.Done, Error = DeployResult.Missed("x") } });
+
+        Assert.NotNull(Renames.WhyUnfinished([old.Name], _cluster.Registry));
     }
 
     [Fact]

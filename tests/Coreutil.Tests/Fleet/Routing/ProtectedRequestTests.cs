@@ -35,6 +35,7 @@ public sealed class ProtectedRequestTests
     [InlineData("new", "n.test", "RoutePasword=team")]
     [InlineData("new", "n.test", "routepassword=team")]
     [InlineData("new", "n.test", "[Install]\nRoutePassword=team")]
+    [InlineData("new", "n.test", "RouteHeader=X-A: b \\\nRoutePassword=team")]
     public void Only_none_opens_a_request(string unit, string routes, string line)
     {
         Assert.Equal(ErrorCode.PasswordLost, Judge(unit, routes, line).Code);
@@ -53,6 +54,7 @@ public sealed class ProtectedRequestTests
 
     [Theory]
     [InlineData("app", "a.test 192.0.2.1", Open, "^http://192.0.2.1/admin reaches app.service without the password")]
+    [InlineData("app", "moved.test", Open, "^http://moved.test/admin reaches app.service without the password")]
     [InlineData("staff", "a.test/manage", Team, "^http://a.test/admin loses its password")]
     [InlineData("blog", "a.test/administration", "", "^$")]
     public void Another_way_around_gets_a_warning(string unit, string routes, string line, string warning)
@@ -117,6 +119,7 @@ public sealed class ProtectedRequestTests
     [InlineData("correct horse", false, false)]
     [InlineData("$7$up", false, false)]
     [InlineData("rqXexS6ZhobKA", true, false)]
+    [InlineData("horse # Ann", true, false)]
     [InlineData($" {Hash}", true, true)]
     [InlineData("JDJ5JDA1JGFiY2RlZmdoaWprbG1ub3BxcnN0dXVIaHQuZVg0YzQuNkw0VTJ5WnkyZG5JYzdPNmYzUVlP", true, true)]
     public void A_stored_list_keeps_its_meaning_and_a_new_one_has_no_foreign_hash(string password, bool warns, bool isRefused)

@@ -224,6 +224,6 @@ public sealed class DataOrdersTests
     {
         _fleet.Stop(_fleet.Add("web", Service("Sticky=true\nMachineOf=db@1.service", "uploads"), on: "m2"));
 
-        Assert.Matches("unload web.service", new DataOrders(_fleet.State, default).Use("db@1.service", "m3", isForced: false, strays: []));
+        Assert.Matches("unload web.service", new DataOrders(_fleet.State, default).Use("db@1.service", "m3", isForced: true, strays: []));
     }
 }

@@ -95,11 +95,14 @@ public sealed class PlannedSurgeTests : IDisposable
         Assert.Equal((1, "w/m1/v1"), (_fleet.FewestServing, _fleet.Running));
     }
 
-    [Fact]
-    public void A_misspelt_setting_fails_only_a_strict_deployment()
+    [Theory]
+    [InlineData("Surg=true", "did you mean Surge=")]
+    [InlineData("[Timer]\nOnCalendar=daily", "[Timer] has no effect in a .service file")]
+    [InlineData("Port=auto\nRoute=http://a.test\nRouteHeader=X-A: b \\\nSurge=true", "Surge= has no effect")]
+    public void A_line_without_effect_fails_only_a_strict_deployment(string line, string message)
     {
-        string file = _fleet.Write("w.service", Text("v1", "Surg=true"));
-        _fleet.Expect(1, $"deploy --strict {file}").Says("did you mean Surge=");
+        string file = _fleet.Write("w.service", Text("v1", line));
+        _fleet.Expect(1, $"deploy --strict {file}").Says(message);
         Assert.Empty(_fleet.Registry.Jobs);
 
         _fleet.Type($"deploy {file}");
