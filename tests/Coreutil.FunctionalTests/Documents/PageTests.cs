@@ -21,7 +21,7 @@ public sealed class PageTests
         string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/{name}.cs")));
 
         Assert.All(
-            lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "mermaid")),
+            lines.Where(line => line.Language is not ("console" or "ini" or "yaml" or "haproxy" or "mermaid")),
             line => Assert.Matches(@"^\./build\.sh (run|test|package|package --arch arm64) +#", line.Text));
         bool isFollowed = tests.Contains($"\"{path}\"", StringComparison.Ordinal);
         Assert.True(isFollowed || Page.Steps(Page.Read(path)).IsEmpty, $"no test follows {path}");

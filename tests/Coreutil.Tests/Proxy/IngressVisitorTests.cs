@@ -1,5 +1,7 @@
 using System.Globalization;
+using Coreutil.Proxy.Backends;
 using Coreutil.Proxy.Control;
+using Coreutil.Proxy.Ingress;
 using Microsoft.AspNetCore.Http;
 using static Coreutil.Tests.Proxy.ProxyBench;
 
@@ -146,6 +148,36 @@ public sealed class IngressVisitorTests : IAsyncDisposable
         }
 
         Assert.Equal((1, 2, 1), (visits.Sum(one => one.Succeeded), visits.Sum(one => one.Failed), visits.Sum(one => one.Unanswered)));
+    }
+
+    [Fact]
+    public void A_visit_that_hangs_is_counted_once_while_it_is_open()
+    {
+        var (time, http) = (new SteppedTime(), new DefaultHttpContext());
+        using var delivery = new Delivery(http, new(time), "/", visitor: default);
+        var counts = new VisitCounts(time);
+        counts.Begin(http.Request, delivery);
+        Assert.Empty(counts.Take());
+
+        time.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(1, Assert.Single(counts.Take()).Unanswered);
+        Assert.Empty(counts.Take());
+    }
+
+    [Fact]
+    public void Only_the_end_of_its_older_requests_settles_a_lingering_instance()
+    {
+        var drain = new BackendDrain(new SteppedTime());
+        long older = drain.Enter();
+        drain.Linger();
+        drain.Leave(drain.Enter());
+        Assert.False(drain.IsSettled);
+
+        drain.Enter();
+        drain.Leave(older);
+
+        Assert.True(drain.IsSettled);
     }
 
     private static ProxyRoute RouteOf(params string[] endpoints) => TableOf(endpoints).Routes[0];

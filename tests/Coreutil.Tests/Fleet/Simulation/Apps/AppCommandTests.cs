@@ -10,6 +10,17 @@ public sealed class AppCommandTests : IDisposable
 
     public void Dispose() => _fleet.Dispose();
 
+    [Fact]
+    public void Destroy_removes_a_protected_prefix_after_the_route_around_it()
+    {
+        _fleet.Type($"secret set team {_fleet.Write("users", "ann:horse")}");
+        _fleet.Release(
+            ("admin", Text("v", "Port=auto\nRoute=http://a.test/admin\nRoutePassword=team")),
+            ("web", Text("v", "Port=auto\nRoute=http://a.test\nRoutePassword=none")));
+
+        Assert.Matches("(?s)Destroyed a-web.*Destroyed a-admin", _fleet.Type("destroy --app a"));
+    }
+
     [Theory]
     [InlineData("a", "")]
     [InlineData("b", "b-db=v2 b-web=v")]
