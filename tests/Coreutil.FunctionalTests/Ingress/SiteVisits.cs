@@ -24,7 +24,7 @@ internal static class SiteVisits
     public static Visit[] Prepare(Visit[] visits) =>
     [
         .. from visit in visits
-           where visit.Probe is not ("authorization" or "content-type" or "accept-ranges" or "content-md5")
+           where visit.Probe is not ("authorization" or "content-type" or "accept-ranges" or "content-md5" or "cache-control")
            select visit with { Response = visit.Response with { Headers = [("content-type", "text/plain"), .. visit.Response.Headers] } },
     ];
 
@@ -37,16 +37,16 @@ internal static class SiteVisits
 
     public static bool IsCompressed(RawMessage? response) => response?.ValuesOf("content-encoding") is ["gzip" or "br"];
 
-    /// <summary>Returns the response without the effects of the settings. One that lacks the route's header counts as none.</summary>
+    /// <summary>Returns the response without the effects of the settings. One that lacks the route's headers counts as none.</summary>
     public static RawMessage? Undo(RawMessage? response)
     {
-        if (response?.ValuesOf(Header) is not ["on"])
+        if (response?.ValuesOf(Header) is not ["on"] || response.ValuesOf("cache-control") is not ["private"])
         {
             return null;
         }
 
         var headers = response.Headers.Where(header => (header.Name.ToLowerInvariant(), header.Value)
-            is not ((Header, _) or ("vary", "Accept-Encoding") or ("content-encoding", "gzip" or "br")));
+            is not ((Header or "cache-control", _) or ("vary", "Accept-Encoding") or ("content-encoding", "gzip" or "br")));
         return response with { Headers = [.. headers], Body = IsCompressed(response) ? Decompress(response) : response.Body };
     }
 
