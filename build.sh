@@ -94,6 +94,10 @@ Long tests:
       cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 15 minutes)
   soak --target visitors
       break sites in each way beside their visitors, exhaust a node's memory, and release a Vite build ten times (needs root)
+  soak --target outages
+      cut the power 20 times and pull 10 cables under a site with PostgreSQL, and count its pauses and lost rows (needs root)
+  soak --target failover
+      deploy that database, reboot and replace its machines, move its address, and check the forecast of outages (needs root)
   soak --target repetitions
       run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
   kubernetes
@@ -309,7 +313,16 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 run_long '*.Routes.OutageTests' '*.PlannedStopTests' '*.HostTroubleTests' ;;
-    *) fail "soak has no target '$target'; targets: alerts backups crashes growth memory repetitions restarts visitors" ;;
+    outages | failover)
+      [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
+      provide_system_peers
+      launcher=(with_peers)
+      if [ "$target" = outages ]; then
+        COREUTIL_SOAK=1 run_long '*.Failover.LossTests'
+      else
+        COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase}Tests
+      fi ;;
+    *) fail "soak has no target '$target'; targets: alerts backups crashes failover growth memory outages repetitions restarts visitors" ;;
   esac
 }
 

@@ -94,6 +94,7 @@ provide_host_roots() {
     python3-starlette libjs-jquery php-cli libapache2-mod-php openssl || true
   make_layer bookworm-net bookworm-systemd bookworm nftables ufw wireguard-tools wireguard-go || true
   make_layer bookworm-databases bookworm-systemd bookworm postgresql mariadb-server sqlite3 || true
+  make_layer bookworm-failover bookworm-systemd bookworm postgresql patroni python3-etcd libnss-systemd keepalived nftables haproxy || true
   make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
 }
 

@@ -22,6 +22,8 @@ restarts       soak --target restarts
 growth         soak --target growth --rounds 1000
 alerts         soak --target alerts
 visitors       soak --target visitors
+failover       soak --target failover
+outages        soak --target outages
 kubernetes     kubernetes
 client         client
 debian13       debian13

@@ -8,7 +8,7 @@ declare -A stage_folders=(
   [unitd]='Units'
   [fleet]='Alerts Fleet Inspection Metrics Shipping Users'
   [containers]='Backups Containers'
-  [sites]='Firewall Ingress Routes'
+  [sites]='Failover Firewall Ingress Routes'
   [guides]='Documents'
   [releases]='Releases Upgrades'
 )

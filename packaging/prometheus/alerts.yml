@@ -232,6 +232,13 @@ groups:
         annotations:
           summary: "{{ $labels.subject }} fails its check. See 'fleetctl alerts'."
 
+      - alert: FleetNoPrimary
+        expr: max by (job, subject) (fleet_alert{name="FleetNoPrimary"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.subject }} has no primary. See 'fleetctl alerts'."
+
       - alert: FleetUnitHasWarning
         expr: max by (job, subject) (fleet_alert{name="FleetUnitHasWarning"})
         labels:

@@ -15,6 +15,7 @@ using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Secrets;
@@ -77,6 +78,13 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
 
     public IPassWitness? Witness { get; init; }
 
+    public EtcdSurvey? Etcd { get; init; }
+
+    /// <summary>Null if nothing would start fleetd again.</summary>
+    public Func<CancellationToken, Task>? Reboot { get; init; }
+
+    public Func<bool> NeedsReboot { get; init; } = () => File.Exists("/run/reboot-required");
+
     /// <summary>Works on the data of a simulation. Null: a machine with an <see cref="Engine"/> runs real processes.</summary>
     public IDataWorker? DataWorker { get; init; }
 
@@ -103,6 +111,7 @@ internal sealed class FleetMember
     private readonly PortFilter? _filter;
     private readonly ConnectProbes? _probes;
     private readonly MemoryWatch? _memory;
+    private readonly RebootOrders? _reboots;
     private readonly DataKeeper? _dataKeeper;
     private readonly EngineLoop _engine;
     private readonly TaskCompletionSource _registered = Waiting.NewSignal();
@@ -115,7 +124,7 @@ internal sealed class FleetMember
         Mirror = new(ground.Keys, paths, _time, _log) { PollInterval = config.DisableWatches ? config.EngineReconcileInterval : null };
         Watch = new(ground.Keys, paths, _id, _time, _log) { LastBeat = beats?.Read() ?? _time.GetTimestamp(), Disk = readMachine().Disk };
         Registry = new(ground.Keys, paths, Mirror) { DepartureTtl = config.DepartureTtl };
-        var engine = new EngineSettings
+        Engine = new()
         {
             Interval = config.EngineReconcileInterval,
             RescheduleGrace = config.EngineRescheduleGrace,
@@ -123,11 +132,17 @@ internal sealed class FleetMember
             CanLead = !config.DisableEngine,
             Random = ground.Random,
             Witness = ground.Witness,
+            Etcd = ground.Etcd,
         };
-        Lease = new(ground.Keys, paths, _id, EngineLoop.ProtocolVersion, engine.LeaseTtl);
+        Lease = new(ground.Keys, paths, _id, EngineLoop.ProtocolVersion, Engine.LeaseTtl);
         var known = new KnownRegistry(Path.Combine(config.StateDirectory, "registry"));
         var care = new RegistryCare(ground.Keys, paths, _time, _log) { DepartureTtl = config.DepartureTtl };
-        _engine = new(Registry, Lease, Watch, known, care, engine, Metrics, _time, _log);
+        _engine = new(Registry, Lease, Watch, known, care, Engine, Metrics, _time, _log);
+        if (ground.Reboot is { } reboot)
+        {
+            _reboots = new(Watch, readMachine().Instance, reboot, _time, _log) { IsRequired = ground.NeedsReboot };
+        }
+
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
@@ -136,7 +151,8 @@ internal sealed class FleetMember
         var inspector = ground.Check is null ? new PortInspector(ground.Manager, ground.Containers) : null;
         _checks = new(_time, inspector, ground.Check) { IsExcused = IsExcused };
         var announcements = new Announcements(ground.Keys, paths, _id, config.AgentTtl, _time);
-        var health = new UnitHealth(_checks, announcements, _id, () => Presence.PublicIp, _time, _log)
+        var primaries = new PrimaryClaims(_checks, Registry, _time);
+        var health = new UnitHealth(_checks, primaries, announcements, _id, () => Presence.PublicIp, _time, _log)
         {
             HasLostAddress = () => Presence.HasLostAddress,
         };
@@ -205,7 +221,7 @@ internal sealed class FleetMember
             IsStoreFull = () => Presence.IsStoreFull,
             Instance = readMachine().Instance,
         };
-        Ports = new(health.FindEndpoint, _time);
+        Ports = new(health.FindEndpoint, _time) { IsStandby = primaries.IsStandby };
         var drains = new RequestDrains(Registry, health, inspector, _id, _time, _log);
         var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, drains, _time, _log);
         var userStops = new UserStops(ground.Manager, Units, Path.Combine(config.StateDirectory, "stopped"));
@@ -233,7 +249,7 @@ internal sealed class FleetMember
                 BlockedConnections = _probes?.Blocked ?? [],
                 Kills = _memory?.Kills,
             };
-            machine = machine with { Vitals = vitals };
+            machine = machine with { Vitals = vitals, CanReboot = _reboots is not null, NeedsReboot = _reboots?.IsRequired() == true };
             return machine with { Ingress = Proxies?.IngressState, DataOf = data.Names, PortFilter = _filter?.State ?? machine.PortFilter };
         }
 
@@ -245,6 +261,8 @@ internal sealed class FleetMember
 
     /// <summary>Null in a simulation.</summary>
     public MachineImages? Images { get; }
+
+    public EngineSettings Engine { get; }
 
     public EngineMetrics Metrics { get; } = new();
 
@@ -278,6 +296,7 @@ internal sealed class FleetMember
         _checks.RunAsync(cancel),
         .. Proxies?.Run(cancel) ?? [],
         .. new[] { _filter?.RunAsync(cancel), _probes?.RunAsync(cancel), _memory?.RunAsync(cancel) }.OfType<Task>(),
+        .. _reboots is null ? [] : (Task[])[_reboots.RunAsync(Presence.OnChanged, cancel)],
         .. Images is null ? [] : (Task[])[new EngineCare(Images, _id, _time, _log).RunAsync(cancel)],
         RunRegisteredAsync(Agent.RunAsync, cancel),
         RunRegisteredAsync(_publisher.RunAsync, cancel),

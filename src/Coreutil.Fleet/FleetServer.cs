@@ -22,6 +22,7 @@ using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
+using Coreutil.Units.Systemd;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
@@ -86,9 +87,13 @@ public sealed class FleetServer : IAsyncDisposable
         var secretKeys = key is null ? null : new SecretKeys(key, shared);
         _files = new(config, roster, tls, keys, time, log, _stopLoops.Token);
         _memberLoops.AddRange(_files.Loops);
+        var hosts = new MemberHosts(_http, keys, paths);
+        var etcd = new EtcdSurvey(new(_http), hosts, time);
         _member = new(config, ReadMachine, new(keys, manager, _containers, time, log)
         {
             HasProxies = true,
+            Etcd = etcd,
+            Reboot = manager is SystemdUnitManager && !config.SystemdUser ? SystemdUnitManager.RebootAsync : null,
             Roster = roster,
             Engine = engine,
             SecretKeys = secretKeys,
@@ -102,7 +107,6 @@ public sealed class FleetServer : IAsyncDisposable
         _events = new(registry, keys, paths, IsLeader, _id, time, log);
         _hosts = new(registry, keys, paths, IsLeader, time);
         _changes = new(registry, keys, paths, time, log) { OnlyLogs = worker is not null };
-        var hosts = new MemberHosts(_http, keys, paths);
         if (worker is null)
         {
             _memberLoops.Add(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel));
@@ -125,7 +129,6 @@ public sealed class FleetServer : IAsyncDisposable
             _memberLoops.Add(cancel => fallback.RunAsync(config.AgentTtl / 2, time, cancel));
         }
 
-        var etcd = new EtcdSurvey(new(_http), hosts, time);
         var secrets = new StoredSecrets(secretKeys, registry);
         var alerts = new AlertGround(registry, keys, paths, secrets, new(time), Environment.MachineName, time);
         _memberLoops.Add(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel));
@@ -163,6 +166,7 @@ public sealed class FleetServer : IAsyncDisposable
         _api = new(parts, cancel => WaitUntilAvailableAsync(config.EtcdRequestTimeout, cancel), log)
         {
             IsStoreFull = () => _member.Presence.IsStoreFull,
+            Engine = _member.Engine,
         };
         var local = new LocalSources(config, _http) { ReadIngressAsync = _member.Proxies.ReadMetricsAsync, ReadDisks = () => vitals.Disks };
         _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, local, time);

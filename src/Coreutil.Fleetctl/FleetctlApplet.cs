@@ -57,6 +57,7 @@ public static class FleetctlApplet
             MoveCommands.CreateDrain(session),
             MoveCommands.CreateUndrain(session),
             MoveCommands.CreateRebalance(session),
+            new RebootCommand(session).Create(),
             RestartCommand.Create(session),
             SshCommand.Create(session),
             FdForwardCommand.Create(session),

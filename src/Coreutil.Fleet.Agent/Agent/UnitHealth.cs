@@ -11,7 +11,9 @@ namespace Coreutil.Fleet.Agent;
 
 /// <summary>Finds out whether the active units of this machine are healthy, and announces them while they are.</summary>
 /// <param name="readHost">Returns the address of this machine.</param>
-public sealed class UnitHealth(HttpChecks checks, Announcements announcements, string machineId, Func<string> readHost, TimeProvider time, ILogger log)
+public sealed class UnitHealth(
+    HttpChecks checks, PrimaryClaims claims, Announcements announcements, string machineId, Func<string> readHost, TimeProvider time,
+    ILogger log)
 {
     /// <summary>The longest time for which a slow store delays a stop.</summary>
     internal static readonly TimeSpan LongestRemoval = TimeSpan.FromSeconds(5);
@@ -38,12 +40,16 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     /// <summary>False while a key may have to come or go although its unit stays as it is.</summary>
     public bool IsCalm => _stopping.IsEmpty && !HasLostAddress();
 
+    /// <inheritdoc cref="PrimaryClaims.Changed"/>
+    public Task RoleChanged => claims.Changed;
+
     /// <summary>Brings the unit's check and key up to date. The verdict has a trouble only if the unit is active.</summary>
     public async Task<HealthVerdict> ObserveAsync(LocalUnit unit, PublishedState state, CancellationToken cancel)
     {
         bool isUp = state.State.Activity.IsUp();
         state = unit.Service.Check is null ? state : WithLastContainer(state);
         var trouble = isUp ? FindAddressTrouble(unit) ?? FindContainerTrouble(unit, state) ?? FindScheduleTrouble(unit) : null;
+        var role = await FollowRoleAsync(unit, state, isReachable: isUp && trouble is null, cancel);
         if (unit.Service is { Check: null, Key: null })
         {
             return new(trouble);
@@ -59,7 +65,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         NoteEndpoint(unit, state, isReachable: isUp && trouble is null);
         if (IsStopping(state.UnitName, unit, isUp))
         {
-            return new(isUp ? new(TroubleCode.Stopping, "is about to stop") : null, WithdrawalReason.Stopping);
+            return new(isUp ? new(TroubleCode.Stopping, "is about to stop") : null, WithdrawalReason.Stopping) { Role = role };
         }
 
         // A new fleetd leaves the key of its predecessor until it knows that the unit is down or fails its check.
@@ -72,13 +78,15 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         else
         {
             verdict = Check(unit, state);
-            if (verdict.Trouble is null)
+            verdict = unit.Service.HasPrimary && role is null ? HealthVerdict.Pending : verdict with { Role = role };
+            if (verdict.Trouble is null && role?.IsPrimary != false)
             {
-                string? refusal = await AnnounceAsync(unit, state, cancel);
-                return refusal is null ? verdict : new(new UnitTrouble(TroubleCode.NotAnnounced, $"cannot be announced: {refusal}"));
+                return await AnnounceAsync(unit, state, cancel) is { } refusal
+                    ? verdict with { Trouble = new(TroubleCode.NotAnnounced, $"cannot be announced: {refusal}") }
+                    : verdict;
             }
 
-            isKnownUnhealthy = verdict.Trouble.Code != TroubleCode.CheckPending;
+            isKnownUnhealthy = verdict.Trouble?.Code != TroubleCode.CheckPending;
         }
 
         await announcements.RemoveAsync(state.UnitName, isKnownUnhealthy ? KeyOf(unit) : null, cancel);
@@ -147,6 +155,15 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             return state;
         }
 
+        state = state with { PrimaryClaim = verdict.Role?.Claim };
+        if (verdict.Role is { IsPrimary: false })
+        {
+            // The stop of a standby with a route also waits for the word of each ingress.
+            var cause = verdict.Withdrawal == WithdrawalReason.Stopping ? WithdrawalReason.Stopping : WithdrawalReason.Standby;
+            _isServing[state.UnitName] = false;
+            return state with { Withdrawal = new(endpoint, cause, unit.Service.Delay) };
+        }
+
         bool isUp = state.State.Activity.IsUp();
         bool isLingering = isUp && _stopping.GetValueOrDefault(state.UnitName) is { IsLingering: true } && IsServing(state.UnitName);
         _isServing[state.UnitName] = isLingering || verdict.Withdrawal == WithdrawalReason.Busy || (isUp && state.Trouble is null);
@@ -169,6 +186,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
     {
         using var turn = await _turns.TakeAsync(cancel);
         checks.Forget(name);
+        claims.Forget(name);
         _stopping.TryRemove(name, out _);
         _last.TryRemove(name, out _);
         _isDown.TryRemove(name, out _);
@@ -245,11 +263,26 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
             $"ignores {line}, because its machine cannot compute these times: install tzdata there, and restart fleetd")
         : null;
 
-    private HealthVerdict Check(LocalUnit unit, PublishedState state)
+    private async Task<ReplicaRole?> FollowRoleAsync(LocalUnit unit, PublishedState state, bool isReachable, CancellationToken cancel)
     {
-        if (unit.Service.Check is not { } url || ServiceAddress.Find(url.Port, state.Container, readHost()) is not { } address)
+        if (isReachable && FindTarget(unit, unit.Service.ForPrimaryCheck(), state) is { } target)
         {
-            return new(Trouble: null);
+            return await claims.FollowAsync(state, target with { Port = null }, cancel);
+        }
+
+        claims.Forget(state.UnitName);
+        return null;
+    }
+
+    private HealthVerdict Check(LocalUnit unit, PublishedState state) => FindTarget(unit, unit.Service, state) is { } target
+        ? checks.Follow(state.UnitName, target, isInherited: _familiar.Add(state.UnitName))
+        : new(Trouble: null);
+
+    private CheckTarget? FindTarget(LocalUnit unit, ServiceSettings settings, PublishedState state)
+    {
+        if (settings.Check is not { } url || ServiceAddress.Find(url.Port, state.Container, readHost()) is not { } address)
+        {
+            return null;
         }
 
         // A container that is published only on another address must fail its check, because no proxy would reach it.
@@ -257,8 +290,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         string host = Uri.CheckHostName(address.Host) == UriHostNameType.Unknown ? "127.0.0.1" : address.Host;
         var port = url.Host == ServiceSettings.OwnHost ? UnitEndpoint.FindProgramPort(unit.Container, state, address.Port) : null;
         url = url.Host == ServiceSettings.OwnHost ? new UriBuilder(url) { Host = host, Port = address.Port }.Uri : url;
-        var target = new CheckTarget(url, unit.Service, port, state.State.Restarts + (state.Container?.Restarts ?? 0));
-        return checks.Follow(state.UnitName, target, isInherited: _familiar.Add(state.UnitName));
+        return new(url, settings, port, state.State.Restarts + (state.Container?.Restarts ?? 0));
     }
 
     private async Task<string?> AnnounceAsync(LocalUnit unit, PublishedState state, CancellationToken cancel) =>
@@ -266,7 +298,7 @@ public sealed class UnitHealth(HttpChecks checks, Announcements announcements, s
         {
             null => "its port is unknown, so it needs Check= or AnnouncePort=",
             { Host: "" } => "the address of its machine is unknown, so fleetd needs public_ip",
-            { } address => await announcements.KeepAsync(state.UnitName, key, address, unit.Service.AnnouncesUrl, cancel),
+            { } address => await announcements.KeepAsync(state.UnitName, key, address, unit.Service, cancel),
         };
 
     /// <summary>

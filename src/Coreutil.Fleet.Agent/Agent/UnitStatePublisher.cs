@@ -66,7 +66,7 @@ public sealed class UnitStatePublisher(
         var changed = WaitForManagerAsync(cancel);
         for (bool isDue = false; ;)
         {
-            await Waiting.AnyAsync(time, _longestPause, cancel, changed);
+            await Waiting.AnyAsync(time, _longestPause, cancel, changed, health.RoleChanged);
             if (changed.IsCompleted)
             {
                 // The next wait begins before the states are read, so that no change falls between the two.

@@ -64,7 +64,8 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
         {
             if (unit is { Service.EndpointPort: { } port, Application.Container: null, Container: { } container })
             {
-                var published = SeenPort.Of(findContainer(container), port);
+                int[] ports = unit.Service.PrimaryPort is { } second ? [port, second] : [port];
+                SeenPort[] published = [.. ports.SelectMany(one => SeenPort.Of(findContainer(container), one))];
                 seen[name] = published.Length > 0 ? published : before.GetValueOrDefault(name, []);
             }
         }

@@ -92,7 +92,13 @@ public sealed partial class PortFilter(
     private static string TableOf(Host own) => own.Port == UsualPort ? "coreutil" : $"coreutil_{own.Port}";
 
     private static UnitPort[] PortsOf(string name, LocalUnit unit) =>
-        UnitPort.Of(name, unit.Text ?? "", unit.Application, unit.Service.EndpointPort);
+        [.. UnitPort.Of(name, unit.Text ?? "", unit.Application, unit.Service.EndpointPort), .. PrimaryPortsOf(name, unit)];
+
+    private static UnitPort[] PrimaryPortsOf(string name, LocalUnit unit) =>
+        UnitPort.OfPrimaryCheck(name, unit.Text ?? "", unit.Application, unit.Service.PrimaryPort);
+
+    private static IEnumerable<int> PublicPortsOf(string name, LocalUnit unit) =>
+        (unit.Application.Container?.PublishedPorts ?? []).Except(PrimaryPortsOf(name, unit).Select(way => way.Outer).OfType<int>());
 
     [LoggerMessage(190, LogLevel.Error, "Cannot update the table of --private-ports: {Reason}")]
     private static partial void LogFailed(ILogger log, string reason);
@@ -138,7 +144,7 @@ public sealed partial class PortFilter(
         var units = await filtered.ReadAsync(cancel);
         if (_ports is null || !ReferenceEquals(_ports.Value.Units, units))
         {
-            _ports = (units, [.. units.SelectMany(unit => PortsOf(unit.Key, unit.Value))], FindPublicPorts(units.Values));
+            _ports = (units, [.. units.SelectMany(unit => PortsOf(unit.Key, unit.Value))], FindPublicPorts(units));
         }
 
         _record = record = record with { Seen = filtered.See(units, record.Seen) };
@@ -160,12 +166,12 @@ public sealed partial class PortFilter(
         Save(record, script);
     }
 
-    private int[] FindPublicPorts(IEnumerable<LocalUnit> units) =>
+    private int[] FindPublicPorts(IReadOnlyDictionary<string, LocalUnit> units) =>
     [
         .. SshPorts.Read(),
         .. Enumerable.Range(roster.Own.Port + 1, PortsOfMachine - 1),
         .. config.Ingress.IsEnabled ? [config.Ingress.Ports.Http, config.Ingress.Ports.Https] : (int[])[],
-        .. units.SelectMany(unit => unit.Application.Container?.PublishedPorts ?? []),
+        .. units.SelectMany(unit => PublicPortsOf(unit.Key, unit.Value)),
     ];
 
     /// <summary>A full disk keeps no unit from starting.</summary>

@@ -1,12 +1,13 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Health;
 
 /// <summary>
 /// Writes and removes the <c>Announce=</c> keys of this machine's units. The keys expire, so that a lost machine gets no requests. A key of another unit or
-/// another program is never changed. Not thread-safe.
+/// another program is never changed, except that a primary takes over the key of the former one. Not thread-safe.
 /// </summary>
 public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string machineId, TimeSpan ttl, TimeProvider time)
 {
@@ -22,7 +23,8 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
     private long? _firstReadAt;
 
     /// <summary>Writes the key unless it is known to exist. Returns why this is not possible, or null.</summary>
-    internal async Task<string?> KeepAsync(string unit, string key, ServiceAddress address, bool isUrl, CancellationToken cancel)
+    internal async Task<string?> KeepAsync(
+        string unit, string key, ServiceAddress address, ServiceSettings settings, CancellationToken cancel)
     {
         if ($"{key}/".StartsWith(paths.Tree, StringComparison.Ordinal))
         {
@@ -30,7 +32,7 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
         }
 
         var announcement = new Announcement(address.Host, address.Port, "healthy", unit, machineId);
-        string value = isUrl ? announcement.ToUrl() : announcement.ToJson();
+        string value = settings.AnnouncesUrl ? announcement.ToUrl() : announcement.ToJson();
         var last = _written.GetValueOrDefault(unit) is { } known && (known.Key, known.Value) == (key, value) ? known : new(key, value);
         if (IsWithin(last.WrittenAt, ttl))
         {
@@ -47,7 +49,9 @@ public sealed class Announcements(IKeysApi keys, RegistryKeys paths, string mach
             }
 
             var node = await keys.FindAsync(key, cancel);
-            if (node is not null && await FindOwnerAsync(unit, node, cancel) is { } owner)
+            bool isOfFormerPrimary = settings.HasPrimary && Announcement.OwnerOf(node?.Value) is { } former
+                && Instance.ServiceOf(former.Unit) == Instance.ServiceOf(unit);
+            if (node is not null && !isOfFormerPrimary && await FindOwnerAsync(unit, node, cancel) is { } owner)
             {
                 return $"{key} belongs to {owner}";
             }

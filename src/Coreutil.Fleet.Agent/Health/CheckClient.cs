@@ -12,7 +12,7 @@ internal enum CheckOutcome
 }
 
 /// <param name="Text">The error, or the warning of a pass. It has no text of the service, because it is published.</param>
-internal sealed record CheckResult(CheckOutcome Outcome, string? Text = null);
+internal sealed record CheckResult(CheckOutcome Outcome, string? Text = null, bool IsRedirect = false);
 
 /// <summary>Makes the requests of checks.</summary>
 internal sealed class CheckClient(TimeProvider time) : IDisposable
@@ -54,7 +54,7 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
     public void Dispose() => _http.Dispose();
 
     private static CheckResult Judge(int status) =>
-        status is >= 200 and < 400 ? new(CheckOutcome.Passed) : new(CheckOutcome.BadStatus, $"status {status}");
+        status is >= 200 and < 400 ? new(CheckOutcome.Passed, IsRedirect: status >= 300) : new(CheckOutcome.BadStatus, $"status {status}");
 
     /// <summary>A program may hide the path of its check from visitors, so a 4xx passes if a request without their headers does.</summary>
     private async Task<CheckResult> VisitAsync(CheckTarget target, Route route, CancellationToken cancel)
@@ -64,13 +64,14 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
         if (status is >= 300 and < 400)
         {
             const string Advice = "name a path that answers 200, or let the program trust X-Forwarded-Proto";
-            return new(CheckOutcome.Passed, $"{answer}, and a redirect passes even if the program is broken: {Advice}");
+            return new(CheckOutcome.Passed, $"{answer}, and a redirect passes even if the program is broken: {Advice}", IsRedirect: true);
         }
 
-        if (status is >= 400 and < 500 && Judge(await GetStatusAsync(target, route: null, cancel)).Outcome == CheckOutcome.Passed)
+        if (status is >= 400 and < 500
+            && Judge(await GetStatusAsync(target, route: null, cancel)) is { Outcome: CheckOutcome.Passed } bare)
         {
             const string Advice = "make sure that the program allows this host";
-            return new(CheckOutcome.Passed, $"{answer}, and passes only without the headers of a visitor: {Advice}");
+            return bare with { Text = $"{answer}, and passes only without the headers of a visitor: {Advice}" };
         }
 
         return Judge(status);

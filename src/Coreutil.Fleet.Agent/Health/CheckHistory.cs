@@ -21,6 +21,12 @@ public sealed record HealthVerdict(UnitTrouble? Trouble, WithdrawalReason? Withd
 {
     /// <summary>The check has lately passed when it was given more time.</summary>
     public bool PassesLate { get; init; }
+
+    /// <summary>Null unless the unit runs with <c>CheckPrimary=</c>, and has been asked.</summary>
+    public ReplicaRole? Role { get; init; }
+
+    // An engine before revision 5 recognises this state by its text.
+    public static HealthVerdict Pending { get; } = new(new UnitTrouble(TroubleCode.CheckPending, "has not passed its check yet"));
 }
 
 /// <summary>Turns the results of one check into a verdict.</summary>
@@ -55,8 +61,9 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
         ? target with { Timeout = target.Timeout + _extraTime }
         : null;
 
-    // An engine before revision 5 recognises this state by its text.
-    public HealthVerdict Verdict { get; private set; } = new(new UnitTrouble(TroubleCode.CheckPending, "has not passed its check yet"));
+    public HealthVerdict Verdict { get; private set; } = HealthVerdict.Pending;
+
+    public Action<CheckResult>? OnResult { get; init; }
 
     /// <summary>The interval counts only after the first pass, so that it delays no start. A first failure is confirmed at once.</summary>
     /// <param name="tolerance">The check may come this much too early.</param>
@@ -82,6 +89,7 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
     /// <param name="port">Null if the port was not inspected.</param>
     public void Add(CheckResult result, PortState? port)
     {
+        OnResult?.Invoke(result);
         _answeredAt = time.GetTimestamp();
         bool isStalled = result.Outcome == CheckOutcome.TimedOut && port is { IsStalled: true };
         _stalledSince = isStalled ? _stalledSince ?? _answeredAt : null;

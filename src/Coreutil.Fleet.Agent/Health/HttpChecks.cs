@@ -28,6 +28,13 @@ public sealed class HttpChecks(TimeProvider time, PortInspector? inspector = nul
         return check.Verdict;
     }
 
+    /// <summary>Checks the target from now on, for a caller that judges the results itself.</summary>
+    internal void Follow(string name, CheckTarget target, Action<CheckResult> onResult)
+    {
+        _checks[name] = new(target, time) { OnResult = onResult };
+        _needed.TrySetResult();
+    }
+
     public void Forget(string unit) => _checks.TryRemove(unit, out _);
 
     public async Task RunAsync(CancellationToken cancel)

@@ -24,6 +24,7 @@ public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = fals
     public static readonly AlertKind UnitFailed = new("FleetUnitFailed", 60);
     public static readonly AlertKind UnitNotRunning = new("FleetUnitNotRunning", 600);
     public static readonly AlertKind UnitUnhealthy = new("FleetUnitUnhealthy", 60, AddsUp: true);
+    public static readonly AlertKind NoPrimary = new("FleetNoPrimary", 60);
     public static readonly AlertKind UnitHasWarning = new("FleetUnitHasWarning", 600);
     public static readonly AlertKind ConnectBlocked = new("ConnectIsBlocked", 30);
     public static readonly AlertKind TimerOverdue = new("FleetTimerOverdue", 0);

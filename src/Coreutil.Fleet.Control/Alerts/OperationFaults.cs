@@ -58,7 +58,12 @@ internal static class OperationFaults
     {
         foreach (var (id, reason, code) in HaltedDrain.Among(facts.Snapshot.Drains))
         {
-            if (code != ReasonCode.Aborted && facts.Snapshot.Jobs.Values.Any(job => job.TargetMachine == id))
+            if (facts.Snapshot.Drains[id].IsRebooting)
+            {
+                // The subject is that of the operation, whose record expires.
+                yield return AlertKind.OperationHalted.Of("reboot", $"{facts.NameOf(id)} is not back from its reboot", "fleetctl status");
+            }
+            else if (code != ReasonCode.Aborted && facts.Snapshot.Jobs.Values.Any(job => job.TargetMachine == id))
             {
                 string cause = $"the drain of {facts.NameOf(id)} is halted: {reason}";
                 yield return AlertKind.OperationHalted.Of($"drain {id}", cause, Hint.Line("drain", id));

@@ -52,7 +52,8 @@ internal static class RouteFaults
         var serving = Array.FindAll(table.FindServing(routed.Units), one => one.State.IsLingering || healthy.Contains(one.State));
         if (serving.Length == 0)
         {
-            string? trouble = facts.Snapshot.StatesOf(unit.Name).FirstOrDefault()?.Trouble;
+            var published = facts.Snapshot.StatesOf(unit.Name).FirstOrDefault();
+            string? trouble = published is { IsStandby: true, Trouble: null } ? "is a standby" : published?.Trouble;
             bool isPlaced = unit.IsGlobal || facts.Snapshot.Machines.ContainsKey(unit.TargetMachine ?? "");
             var (reason, verb) = isPlaced ? (trouble ?? "does not run", "logs") : ("is not on a reachable machine", "why");
             string cause = $"{route} has no healthy instance: {unit.Name} {reason}{NameFailedService(unit, table)}";

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
@@ -20,7 +21,7 @@ internal static class UnitFaults
     public static IEnumerable<Fault> Find(AlertFacts facts) =>
     [
         .. FindOfStates(facts), .. FindUnhealthy(facts), .. FindOverdue(facts), .. FindRestarts(facts), .. FindOfData(facts),
-        .. FindWarnings(facts),
+        .. FindWarnings(facts), .. FindWithoutPrimary(facts),
     ];
 
     public static bool IsDown(UnitRow row) => row.State == UnitRow.Failed || (row.IsWanted && _downStates.Contains(row.State));
@@ -59,6 +60,10 @@ internal static class UnitFaults
         where trouble is TroubleCode.CheckFailed or TroubleCode.ContainerNotHealthy && job is { Application.Routes: [], IsExtra: false }
         let fault = Describe(AlertKind.UnitUnhealthy, row, "is not healthy", facts)
         select job.Requirements.DeployTimeout is { } start && start > fault.Delay ? fault with { Delay = start } : fault;
+
+    private static IEnumerable<Fault> FindWithoutPrimary(AlertFacts facts) =>
+        from lack in Primaries.FindMissing(ClusterState.Of(facts.Snapshot), facts.Snapshot.Jobs.Keys)
+        select AlertKind.NoPrimary.Of(Instance.ServiceOf(lack.Unit!), lack.Text, Hint.Line("logs", lack.Unit));
 
     private static IEnumerable<Fault> FindOverdue(AlertFacts facts) =>
         from timer in facts.Snapshot.Jobs.Values

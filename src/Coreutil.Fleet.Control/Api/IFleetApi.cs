@@ -44,6 +44,9 @@ public sealed record UnitStateEntry(string Name, string MachineId, string Hash, 
 
     /// <inheritdoc cref="PublishedState.Start"/>
     public StartResult? Start { get; init; }
+
+    /// <inheritdoc cref="PublishedState.PrimaryClaim"/>
+    public long? PrimaryClaim { get; init; }
 }
 
 /// <summary>Explains why a unit is on its machine, or why it has no machine.</summary>

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Engine.Moves;
+using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
@@ -19,13 +20,13 @@ namespace Coreutil.Fleet.Api;
 /// </summary>
 public interface IOperationsApi
 {
-    /// <summary>Begins a restart, a scale, a rebalance or a drain.</summary>
+    /// <summary>Begins a restart, a scale, a rebalance, a drain or a reboot.</summary>
     Task<OperationStatus> BeginAsync(OperationRequest request, CancellationToken cancel);
 
     /// <summary>Reads an operation of any kind.</summary>
     Task<OperationStatus> ReadAsync(string id, CancellationToken cancel);
 
-    /// <summary>Ends a restart, a scale or a rebalance after its present step.</summary>
+    /// <summary>Ends a restart, a scale, a rebalance or a reboot after its present step.</summary>
     Task<OperationStatus> AbortAsync(string id, CancellationToken cancel);
 
     /// <summary>Returns the plan. The deployment has begun, unless the request is a dry run or the plan has no steps.</summary>
@@ -52,6 +53,9 @@ public interface IOperationsApi
 
     /// <summary>Returns the moves that would empty the machines. Without machines, it returns the moves of a rebalance.</summary>
     Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, int maxUnavailable, CancellationToken cancel);
+
+    /// <summary>Returns what the loss of this machine would take down. Null stands for each machine in turn.</summary>
+    Task<MachineLoss[]> ForecastAsync(string? machineId, CancellationToken cancel);
 
     /// <summary>Begins a drain, or begins a halted one again.</summary>
     Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel);
@@ -125,7 +129,7 @@ public sealed record MoveReport(
     ImmutableArray<string> Drained, ImmutableArray<Move> Planned, ImmutableArray<Stay> Stays, Move? Current = null, string? Waiting = null,
     string? Stopping = null, HaltedDrain[]? Halted = null)
 {
-    /// <summary>The sites that depend on the units that stay, or null.</summary>
+    /// <summary>What is down while the machines are off, or null.</summary>
     public string[]? Warnings { get; init; }
 }
 
@@ -143,6 +147,7 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(ClusterEvent[]))]
 [JsonSerializable(typeof(DeployStatus))]
 [JsonSerializable(typeof(MoveReport))]
+[JsonSerializable(typeof(MachineLoss[]))]
 [JsonSerializable(typeof(StopLimits))]
 [JsonSerializable(typeof(RebalanceRequest))]
 [JsonSerializable(typeof(RestartRequest))]

@@ -8,6 +8,7 @@ using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Reservations;
@@ -40,7 +41,8 @@ public sealed partial class RegistryOperations
         ThrowIfRefused(needsEngine && !OperationRules.HasOperations(snapshot) ? OperationRules.TooOld : null, ErrorCode.TooOld);
         if (request.Kind == OperationKind.Drain)
         {
-            return (await PassAsync(request.IsDryRun, PrepareDrain, cancel), []);
+            string[]? outages = await WarnOfShutdownAsync([.. request.Machines.Distinct()], snapshot, cancel);
+            return (await PassAsync(request.IsDryRun, PrepareDrain, cancel) with { Warnings = outages }, []);
         }
 
         string id = $"{request.Kind.ToString().ToLowerInvariant()}-{request.Id ?? Guid.NewGuid().ToString("N")}";
@@ -53,7 +55,9 @@ public sealed partial class RegistryOperations
         await ReplicateAsync(request.IsDryRun ? [] : files.Values, cancel);
         var stored = request with { Files = [.. files.Select(file => new DeployFile(file.Key, Hash: file.Value.Hash))] };
         var operation = new Operation(id, stored, OperationPhase.Running, Finished: [], Pending: [], time.GetUtcNow());
-        return await PassAsync(request.IsDryRun, now => PrepareSteps(operation, files, now), cancel);
+        return request.Kind == OperationKind.Reboot
+            ? await BeginRebootAsync(operation, cancel)
+            : await PassAsync(request.IsDryRun, now => PrepareSteps(operation, files, now), cancel);
 
         Change<OperationStatus> PrepareDrain(RegistrySnapshot now) =>
             DrainOf(request.Machines, limit => BeginDrainAsync(request, now, ClusterState.Of(now), limit));
@@ -62,17 +66,23 @@ public sealed partial class RegistryOperations
     public async Task<OperationStatus[]> ListAsync(CancellationToken cancel)
     {
         var snapshot = await read(cancel);
+        var etcd = snapshot.LastReboot is { IsOpen: true } ? Engine.Etcd?.Peek() : null;
         return
         [
             .. snapshot.OpenDeployments.Union(snapshot.Deployments.Values.TakeLast(1)).Select(deployment => StatusOf(deployment, snapshot)),
             .. snapshot.Drained.Select(id => StatusOfDrain([id], snapshot)),
-            .. snapshot.Operations.Values.OrderBy(operation => operation.Time).Select(operation => StatusOf(operation, snapshot)),
+            .. snapshot.Operations.Values.OrderBy(operation => operation.Time).Select(operation => StatusOf(operation, snapshot, etcd)),
         ];
     }
 
     public async Task<OperationStatus> ReadAsync(string id, CancellationToken cancel)
     {
         var snapshot = await read(cancel);
+        if (snapshot.LastReboot is { IsOpen: true } reboot && reboot.Id == id)
+        {
+            return StatusOf(reboot, snapshot, Engine.Etcd?.Peek());
+        }
+
         var known = _statuses.GetOrCreateValue(snapshot);
         var status = known.Count < MostStatuses ? known.GetOrAdd(id, FindStatus, snapshot) : FindStatus(id, snapshot);
 
@@ -91,6 +101,11 @@ public sealed partial class RegistryOperations
         for (int attempt = 0; attempt < AbortAttempts; attempt++)
         {
             var snapshot = await read(cancel);
+            if (id == Operation.OpenReboot)
+            {
+                id = snapshot.LastReboot is { IsOpen: true } reboot ? reboot.Id : throw NotFound("no reboot is under way");
+            }
+
             var operation = snapshot.Operations.GetValueOrDefault(id)
                 ?? throw NotFound($"the registry has no restart, scale or rebalance with the ID {id}");
             if (!operation.IsOpen)
@@ -117,12 +132,13 @@ public sealed partial class RegistryOperations
         { Kind: OperationKind.Restart, Units.Length: 0 or > OperationRequest.MaxUnits } =>
             $"a restart needs 1 to {OperationRequest.MaxUnits} units",
         { Kind: OperationKind.Drain, Machines: [] } => "a drain needs machines",
+        { Kind: OperationKind.Reboot, Machines: [] } => "a reboot needs machines",
         { Kind: not OperationKind.Drain, Limits.IsSurge: true } => "only a drain takes isSurge",
         { Kind: OperationKind.Scale } when ScalePlan.WhyMalformed(request) is { } malformed => malformed,
         { Kind: OperationKind.Rebalance, Count: < 1 } => "the count of a rebalance must be at least 1",
-        { Kind: OperationKind.Restart or OperationKind.Scale or OperationKind.Rebalance or OperationKind.Drain } =>
+        { Kind: OperationKind.Restart or OperationKind.Scale or OperationKind.Rebalance or OperationKind.Drain or OperationKind.Reboot } =>
             request.Units.Select(UnitName.Refusal).FirstOrDefault(reason => reason is not null),
-        _ => "the kind must be Restart, Scale, Rebalance or Drain: a deployment begins at x-deployments",
+        _ => "the kind must be Restart, Scale, Rebalance, Drain or Reboot: a deployment begins at x-deployments",
     };
 
     /// <summary>A restart claims nothing, because <see cref="StopRule"/> decides when each of its instances may stop.</summary>
@@ -181,8 +197,7 @@ public sealed partial class RegistryOperations
     {
         string[] ids = [.. request.Machines.Distinct()];
         Array.ForEach(ids, id => ThrowIfRefused(OperationRules.WhyUnknown(snapshot, id), ErrorCode.NotFound));
-        var plan = PlanDrain(state with { Drains = state.Drains.RemoveRange(ids) }, ids, int.MaxValue, request.Limits);
-        var moves = plan.Planned;
+        var moves = PlanDrain(state with { Drains = state.Drains.RemoveRange(ids) }, ids, int.MaxValue, request.Limits).Planned;
         var rule = new StopRule(state);
         foreach (var move in moves)
         {
@@ -201,7 +216,7 @@ public sealed partial class RegistryOperations
             await SetDrainAsync(id, new(request.Limits), cancel);
         }
 
-        return StatusOfDrain(ids, await read(cancel)) with { Warnings = plan.Warnings };
+        return StatusOfDrain(ids, await read(cancel));
     }
 
     private static OperationStatus FindStatus(string id, RegistrySnapshot snapshot)
@@ -238,29 +253,31 @@ public sealed partial class RegistryOperations
             && !job.Requirements.IsOneTime && state.StateOf(job, reason.Machine) is not null;
         var status = DeploymentStatus.Of(deployment, reason?.Text, snapshot.Jobs);
         bool hasFailed = status.Phase is OperationPhase.Restored or OperationPhase.Halted;
+        var unserved = status.IsOver ? Primaries.FindMissing(state, deployment.Plan.Steps.Select(step => step.Unit)) : [];
+        var unrestored = status.Phase == OperationPhase.Restored ? FindUnrestored(deployment.Plan, state) : [];
+        string[] warnings = [.. unrestored, .. unserved.Select(lack => lack.Text)];
         return status with
         {
             Steps = [.. status.Steps.Select(step => HasFinished(step) ? step with { Note = "it has ended with success" } : step)],
             Unhealthy = hasBegun && !deployment.IsRestoring ? reason : null,
             DownRoutes = FindDownRoutes(deployment.Plan, snapshot),
             OpenRoutes = hasFailed ? FindOpenRoutes(deployment.Plan, snapshot) : null,
-            Warnings = status.Phase == OperationPhase.Restored ? FindUnrestored(deployment.Plan, state) : null,
+            Warnings = warnings.Length == 0 ? null : warnings,
         };
 
         bool HasFinished(OperationStep step) => step.Note is null && state.Jobs.TryGetValue(step.Unit, out var ended)
             && Readiness.HasFinished(state, ended, step.Machine ?? ended.TargetMachine);
     }
 
-    private static string[]? FindUnrestored(DeployPlan plan, ClusterState state)
+    private static string[] FindUnrestored(DeployPlan plan, ClusterState state)
     {
         var lost = (plan.Files?.Keys.AsEnumerable() ?? []).Union(plan.Steps.Select(step => step.Unit)).Where(new LostMachines(state).Have);
         var gone = plan.Steps.Where(step => step.From is not null && !state.Jobs.ContainsKey(step.Unit)).Select(step => step.Unit);
-        string[] warnings =
+        return
         [
             .. lost.Select(unit => $"{unit} is on a machine that does not answer: see {Hint.Of("why", unit)}"),
             .. gone.Distinct().Select(unit => $"{unit} was destroyed meanwhile, and does not come back"),
         ];
-        return warnings.Length == 0 ? null : warnings;
     }
 
     /// <summary>Looks at the units that the steps replace or stop. The route of a new unit has never been up.</summary>
@@ -287,7 +304,7 @@ public sealed partial class RegistryOperations
         return open.Length == 0 ? null : open;
     }
 
-    private static OperationStatus StatusOf(Operation operation, RegistrySnapshot snapshot)
+    private static OperationStatus StatusOf(Operation operation, RegistrySnapshot snapshot, EtcdHealth? etcd = null)
     {
         var state = ClusterState.Of(snapshot);
         var status = new OperationStatus(operation.Id, operation.Request.Kind, operation.Phase, operation.Finished, operation.Reason);
@@ -302,7 +319,12 @@ public sealed partial class RegistryOperations
             return status;
         }
 
-        var wait = operation.IsPlanned ? OperationStages.Next(operation, snapshot, state) as OperationAction.Wait : null;
-        return status with { Waiting = wait?.Reason.Text ?? "the engine has not taken the next step yet" };
+        string waiting = (operation.IsPlanned ? OperationStages.Next(operation, snapshot, state, etcd) : null) switch
+        {
+            OperationAction.Wait wait => wait.Reason.Text,
+            OperationAction.ChangeDrain change => $"{DataTexts.Label(change.Machine, state)} is about to reboot",
+            _ => "the engine has not taken the next step yet",
+        };
+        return status with { Waiting = waiting };
     }
 }

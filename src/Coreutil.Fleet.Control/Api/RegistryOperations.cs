@@ -39,14 +39,15 @@ public sealed partial class RegistryOperations(
     {
         var limits = StopLimits.Default with { MaxUnavailable = maxUnavailable };
         ThrowIfRefused(OperationRules.WhyBadLimits(limits), ErrorCode.Invalid);
-        var state = ClusterState.Of(await read(cancel));
+        var snapshot = await read(cancel);
+        var state = ClusterState.Of(snapshot);
         if (machineIds.Length == 0)
         {
             var planned = most == 0 ? [] : new Rebalancer(state, limits, moved: []).Plan();
             return Report(state, [.. planned.Take(Math.Min(most, MaxListedMoves))]);
         }
 
-        return PlanDrain(state, machineIds, most, limits);
+        return PlanDrain(state, machineIds, most, limits) with { Warnings = await WarnOfShutdownAsync(machineIds, snapshot, cancel) };
     }
 
     public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel)
@@ -158,7 +159,6 @@ public sealed partial class RegistryOperations(
             Planned = [.. moves.Where(move => machineIds.Contains(move.From)).Take(most)],
             Stays = [.. stays.Where(stay => machineIds.Contains(state.Jobs[stay.Unit].TargetMachine))],
             Waiting = Drains.WhyNoNextMove(drained),
-            Warnings = Drains.FindOutages(state, stays.Where(stay => machineIds.Contains(state.Jobs[stay.Unit].TargetMachine))),
             Stopping = Drains.FindStopping(state, machineIds) ?? MoveSurge.FindLeftover(state),
         };
     }
@@ -176,7 +176,18 @@ public sealed partial class RegistryOperations(
     {
         var snapshot = await (drain is null ? read(cancel) : ReadNativeAsync(cancel));
         ThrowIfRefused(OperationRules.WhyUnknown(snapshot, machineId), ErrorCode.NotFound);
-        drain = drain is null ? null : drain with { WasAway = !snapshot.Machines.ContainsKey(machineId) };
+        bool isAway = !snapshot.Machines.ContainsKey(machineId);
+        if (snapshot.Drains.GetValueOrDefault(machineId) is { Reboot: { } mark } present && !snapshot.HostOf(machineId).IsForgotten)
+        {
+            // Only the engine ends the drain of a reboot, so the user decides what follows it.
+            var wanted = present with { Reboot = mark with { KeepsDrain = drain is not null } };
+            bool isWritten = await RegistryCall.RunAsync(registry.ChangeDrainAsync(machineId, present, wanted, cancel)) > 0;
+            ThrowIfRefused(isWritten ? null : "its reboot has continued meanwhile: try again");
+            ThrowIfRefused(drain is null ? "the machine is being rebooted, and takes units again when it is back" : null);
+            return Report(ClusterState.Of(await read(cancel)));
+        }
+
+        drain = drain is null ? null : drain with { WasAway = isAway };
         await RegistryCall.RunAsync(() => registry.SetDrainAsync(machineId, drain, cancel));
         return Report(ClusterState.Of(await read(cancel)));
     }

@@ -120,7 +120,9 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
             string service = Instance.ServiceOf(first.Unit);
             var instances = open.Where(step => Instance.ServiceOf(step.Unit) == service && step.From is not null);
             var running = instances.Where(step => !_changes.IsIdle(step) && !IsLastOfGlobal(step));
-            Take(running.OrderBy(step => !IsDown(step)), most: Math.Min(_pace.Batch, _pace.MaxUnavailable));
+            var isPrimary = running.ToLookup(step => Primaries.Is(state, new(step.Unit, step.Machine)));
+            var next = isPrimary.Contains(false) ? isPrimary[false] : isPrimary[true];
+            Take(next.OrderBy(step => !IsDown(step)), most: Math.Min(_pace.Batch, _pace.MaxUnavailable));
         }
     }
 
@@ -173,6 +175,9 @@ internal sealed class BatchChooser(Deployment deployment, ClusterState state)
             healthy = [.. step.Healthy.Union(healthy.Remove(step.Unit))];
         }
 
+        bool needsPrimary = !step.NeedsPrimary && Primaries.HasClients(state, new(step.Unit, step.Machine))
+            && state.FindFile(step.To) is { } file && SurgePlan.After(step, file).Requirements.Service.HasPrimary;
+        step = needsPrimary ? step with { NeedsPrimary = true } : step;
         return healthy.ToHashSet().SetEquals(step.Healthy) ? step : step with { Healthy = healthy };
     }
 

@@ -14,6 +14,7 @@ internal static class OperationRules
     public const int Revision = 5;
 
     public const string TooOld = "a fleetd of the cluster is too old for this";
+    public const string OtherReboot = "another reboot is under way: wait for it, or run 'fleetctl reboot --abort'";
 
     /// <summary>Returns the steps of a deployment, or the reason why it cannot begin.</summary>
     public static (ImmutableArray<DeployStep> Steps, string? Refusal) PlanDeployment(

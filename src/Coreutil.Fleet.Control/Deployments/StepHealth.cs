@@ -22,7 +22,7 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
 
     /// <summary>Returns what the steps still wait for, or null.</summary>
     public OperationReason? FindTrouble(IEnumerable<DeployStep> steps) =>
-        FirstOf(steps.Where(step => !IsSkipped(step)).Select(step => FindOwnTrouble(step) ?? FindOthersTrouble(step)));
+        FirstOf(steps.Where(step => !IsSkipped(step)).Select(step => FindOwnTrouble(step) ?? FindOthersTrouble(step) ?? FindLack(step)));
 
     public int CountAllowedRestarts(IEnumerable<DeployStep> steps) => (
         from step in steps
@@ -39,6 +39,10 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         var job = state.Jobs.GetValueOrDefault(step.Unit);
         return step.TestsService && IsEndedByUser(step, job) ? step with { Target = job?.TargetState ?? TargetState.Inactive } : step;
     }
+
+    /// <summary>A restore does not wait for a primary, because that may still have the new file, which hides it.</summary>
+    private OperationReason? FindLack(DeployStep step) =>
+        step.NeedsPrimary && !deployment.IsRestoring ? Primaries.FindMissing(state, step.Unit) : null;
 
     private static bool IsEndedByUser(DeployStep step, Job? job) =>
         job is null ? step.From is not null : job.IsStopped || job.TargetState == TargetState.Inactive;

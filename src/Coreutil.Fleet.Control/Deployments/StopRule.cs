@@ -55,6 +55,11 @@ public sealed class StopRule
         {
             Claim(restart.Units, restart.Machine, "is being restarted");
         }
+
+        foreach (var (machineId, drain) in state.Drains.Where(one => one.Value is { IsRebooting: true, Failure: null }))
+        {
+            Claim(drain.Reboot!.Units, machineId, "is on a machine that reboots");
+        }
     }
 
     public IEnumerable<Unavailable> AllUnavailable => _services.SelectMany(service => UnavailableOf(service.Key));

@@ -117,9 +117,9 @@ internal static class SurgePlan
         return InstanceNumber.NameOf(template, free, InstanceNumber.PaddingOf(highest));
     }
 
-    /// <summary>A second timer or command would do its work twice, and a global unit has no free machine.</summary>
+    /// <summary>A second timer or command would do its work twice, a global unit has no free machine, and a primary has standbys.</summary>
     public static bool CanSurge(Job job) =>
-        job is { TargetState: TargetState.Launched, IsGlobal: false, Requirements.IsOneTime: false }
+        job is { TargetState: TargetState.Launched, IsGlobal: false, Requirements: { IsOneTime: false, Service.HasPrimary: false } }
         && UnitName.IsInstance(job.Name) && UnitName.Suffix(job.Name) == "service";
 
     private static StoredUnit FileOf(DeployStep step, IReadOnlyDictionary<string, StoredUnit> files) =>

@@ -30,7 +30,7 @@ public sealed class EngineLoop(
     private readonly AssignmentPace _pace = new(settings.LeaseTtl, time);
     private readonly SettlingPeriod _settling = new(registry, EtcdRegistry.LimitSettling(settings.AgentTtl), time);
     private readonly OlderEngines _olderEngines = new(registry, time);
-    private readonly OperationRunner _operations = new(registry, time, log);
+    private readonly OperationRunner _operations = new(registry, time, log, settings.Etcd);
     private readonly LateMachines _lateMachines = new(settings.RescheduleGrace, settings.AgentTtl, settings.AgentTtl);
     private readonly TimeSpan _longestBlindness = settings.LeaseTtl * 2;
     private readonly long _start = time.GetTimestamp();

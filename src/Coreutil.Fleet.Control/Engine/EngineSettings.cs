@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine;
@@ -21,4 +22,7 @@ public sealed record EngineSettings
     public TimeSpan LeaseTtl => Interval * EngineLoop.LeaseIntervals;
 
     public IPassWitness? Witness { get; init; }
+
+    /// <summary>Null for a store without members.</summary>
+    public EtcdSurvey? Etcd { get; init; }
 }

@@ -24,6 +24,10 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
     /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public IReadOnlyList<HaltedDrain>? HaltedDrains { get; init; }
 
+    /// <summary>The progress of a reboot that is under way or has ended lately, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Reboot { get; init; }
+
     /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public IReadOnlyList<RouteRow>? Routes { get; init; }
 
@@ -73,6 +77,9 @@ public sealed record UnitRow(
     /// <summary>The unit is active, but not healthy.</summary>
     public const string Unready = "unready";
 
+    /// <summary>The unit is healthy, but not the primary. It counts as running.</summary>
+    public const string Standby = "standby";
+
     /// <summary>The unit is not wanted and does not run.</summary>
     public const string Stopped = "stopped";
 
@@ -87,7 +94,7 @@ public sealed record UnitRow(
     public string? Cause { get; init; }
 
     /// <summary>A unit that runs without being wanted, such as the service of a socket, must not make up for a wanted one that is down.</summary>
-    public bool CountsAs(string state) => State == state && (IsWanted || state != Running);
+    public bool CountsAs(string state) => (State == Standby ? Running : State) == state && (IsWanted || state != Running);
 }
 
 /// <param name="By">Who has made the change. Empty for an event that the leader has seen.</param>

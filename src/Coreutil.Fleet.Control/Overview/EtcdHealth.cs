@@ -10,6 +10,8 @@ namespace Coreutil.Fleet.Overview;
 /// <param name="Members">Empty if the members could not be listed.</param>
 public sealed record EtcdHealth(string Summary, ImmutableArray<MemberRow> Members)
 {
+    public static EtcdHealth Unchecked { get; } = Unknown("the members have not been asked yet");
+
     public static EtcdHealth Unknown(string why) => new($"health unknown: {why}", []);
 
     public static EtcdHealth Of(IEnumerable<MemberRow> rows)

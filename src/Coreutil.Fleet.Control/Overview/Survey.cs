@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
@@ -40,6 +41,7 @@ public static class Survey
             OtherDeployments = [.. snapshot.Deployments.Values.SkipLast(1).Where(one => !one.Progress.IsOver).Select(one => one.Summary)],
             Deployments = snapshot.Deployments.Values.Select(deployment => deployment.Summary),
             HaltedDrains = HaltedDrain.Among(snapshot.Drains),
+            Reboot = snapshot.LastReboot is { } reboot ? Describe(reboot, snapshot) : null,
         };
     }
 
@@ -64,6 +66,13 @@ public static class Survey
         }
 
         return overview with { Machines = [.. machines.Values], Etcd = etcd };
+    }
+
+    private static string Describe(Operation reboot, RegistrySnapshot snapshot)
+    {
+        var names = reboot.Pending.Select(step => snapshot.HostOf(step.Machine!).Name is { Length: > 0 } name ? name : step.Machine);
+        string rest = reboot.Pending.IsEmpty ? "" : $", with {string.Join(", ", names)} to go";
+        return $"{reboot.Phase}".ToLowerInvariant() + rest + (reboot.Reason is { } reason ? $": {reason.Text}" : "");
     }
 
     private static UnitRow WithJob(UnitRow row, Job job, RegistrySnapshot snapshot) => row with

@@ -49,6 +49,8 @@ internal static class UnitRows
 
         switch (unit.Activity)
         {
+            case Activity.Active or Activity.Reloading when published is { IsStandby: true, Trouble: null }:
+                return UnitRow.Standby;
             case Activity.Active or Activity.Reloading:
                 return published.Trouble is null ? UnitRow.Running : UnitRow.Unready;
             case Activity.Activating:
@@ -87,6 +89,11 @@ internal static class UnitRows
         if (state == UnitRow.Failed && unit.Activity == Activity.Inactive)
         {
             return published.Trouble ?? "its start has failed, or that of a unit that it needs";
+        }
+
+        if (published is { PrimaryClaim: not null, Trouble: null })
+        {
+            return published.IsStandby ? "passes CheckPrimary=, but another instance began to pass it later" : "primary";
         }
 
         string present = published.Trouble ?? $"{unit.ActiveState} ({unit.SubState})";

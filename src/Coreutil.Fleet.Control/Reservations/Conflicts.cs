@@ -68,7 +68,16 @@ internal static class Conflicts
         select new Blocker(run.Title, resource) { Abort = Hint.Of("data abort", run.Request.Unit) }).FirstOrDefault();
 
     private static Blocker? FindOperation(Reservation needs, ClusterState state) =>
-        FindDeployment(needs, state.Deployments) ?? FindRun(needs, state.DataRuns, state);
+        FindDeployment(needs, state.Deployments) ?? FindRun(needs, state.DataRuns, state) ?? FindReboot(needs, state);
+
+    /// <summary>A machine that stays away holds nothing back, because its units may need a repair.</summary>
+    private static Blocker? FindReboot(Reservation needs, ClusterState state) => (
+        from one in state.Drains
+        where one.Value is { IsRebooting: true, Failure: null }
+        let resource = needs.FindConflict(Claims.OfMove(one.Value.Reboot!.Units, state))
+        where resource is not null
+        select new Blocker($"the reboot of {DataTexts.Label(one.Key, state)}", resource) { Abort = Hint.Of("reboot --abort") })
+        .FirstOrDefault();
 
     private static Blocker? FindTicket(Reservation needs, IEnumerable<Ticket> tickets) => (
         from ticket in tickets

@@ -59,7 +59,18 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
             return [new(port, application.InnerPort ?? port)];
         }
 
-        // With the unit's own "docker run", Port= names either side of a -p.
+        return FindInFlags(name, unitText, port);
+    }
+
+    /// <summary>Returns the ways to the port of <c>CheckPrimary=</c>, which a container with its own network must publish.</summary>
+    public static UnitPort[] OfPrimaryCheck(string name, string unitText, ApplicationSettings application, int? primaryPort) =>
+        primaryPort is { } port && application is { HasOwnNetwork: true, Container: { } container }
+            ? FindInFlags(name, string.Concat(container.All("PublishPort").Select(line => $" -p {line}")), port)
+            : Of(name, unitText, application, primaryPort);
+
+    /// <summary>The port may name either side of a <c>-p</c>.</summary>
+    private static UnitPort[] FindInFlags(string name, string unitText, int port)
+    {
         string instance = Path.GetFileNameWithoutExtension(name).Split('@')[^1];
         string text = Fill(unitText, port).Replace("%i", instance, StringComparison.Ordinal);
         var published = PublishFlag().Matches(text).Select(flag => new UnitPort(Parse(flag.Groups["outer"]), Parse(flag.Groups["inner"])));

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Jobs.Routes;
 
 namespace Coreutil.Fleet.Jobs;
@@ -20,6 +21,8 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
 
     /// <summary>The lowest revision of a fleetd that knows the times of checks and drains, and whose ingress reports requests.</summary>
     public const int RevisionOfDrains = 6;
+
+    public const int RevisionOfPrimaries = 7;
 
     public const int LongestDrainSeconds = 3600;
 
@@ -46,6 +49,16 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     /// <summary>The route whose visitors <c>Check=/PATH</c> imitates, or null.</summary>
     public Route? CheckRoute { get; private init; }
 
+    /// <summary>The URL of <c>CheckPrimary=</c>, in the form of <see cref="Check"/>.</summary>
+    public Uri? PrimaryCheck { get; private init; }
+
+    public bool HasPrimary => PrimaryCheck is not null;
+
+    /// <summary>The second port of the unit that <c>CheckPrimary=</c> names, or null.</summary>
+    public int? PrimaryPort { get; private init; }
+
+    private Route? PrimaryRoute { get; init; }
+
     /// <summary>The longest time for which a voluntary stop waits for requests. Zero for a unit without a route.</summary>
     public TimeSpan DrainTimeout { get; private init; }
 
@@ -61,17 +74,24 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     /// <summary>Returns the settings with this port in place of <see cref="OwnPort"/>.</summary>
     public ServiceSettings WithPort(int port) => this with
     {
-        Check = Check?.Port == OwnPort ? new UriBuilder(Check) { Port = port }.Uri : Check,
+        Check = Fill(Check, port),
+        PrimaryCheck = Fill(PrimaryCheck, port),
         Port = Port == OwnPort ? port : Port,
         EndpointPort = port,
     };
+
+    /// <summary>Returns the settings for asking <c>CheckPrimary=</c>. A longer interval would delay each failover.</summary>
+    public ServiceSettings ForPrimaryCheck() =>
+        this with { Check = PrimaryCheck, CheckRoute = PrimaryRoute, CheckInterval = _usualCheckInterval, IsRouted = false };
 
     internal static ServiceSettings Read(XFleetSection section)
     {
         int? endpoint = section.One(XFleetTable.Port);
         var check = section.One(XFleetTable.Check);
         var routes = section.All(XFleetTable.Route);
-        var checkRoute = check?.Port == OwnPort ? ChooseRoute(routes, check.LocalPath) : null;
+        var checkRoute = ChooseRoute(routes, check);
+        var primary = endpoint is null ? null : section.One(XFleetTable.CheckPrimary);
+        bool hasSecondPort = primary is { Port: not OwnPort } and ({ Host: OwnHost } or { IsLoopback: true }) && primary.Port != endpoint;
         if (endpoint is not null)
         {
             check ??= new($"{TcpScheme}://{OwnHost}:{OwnPort}");
@@ -89,7 +109,10 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
             IsRouted = !routes.IsEmpty,
             CheckTimeout = section.One(XFleetTable.CheckTimeoutSec) ?? _usualCheckTimeout,
             CheckInterval = section.One(XFleetTable.CheckIntervalSec) ?? _usualCheckInterval,
-            CheckRoute = checkRoute is null ? null : checkRoute with { Host = Route.SampleOf(checkRoute.Host) },
+            CheckRoute = checkRoute,
+            PrimaryCheck = primary,
+            PrimaryPort = hasSecondPort ? primary!.Port : null,
+            PrimaryRoute = ChooseRoute(routes, primary),
             DrainTimeout = routes.IsEmpty ? TimeSpan.Zero : section.One(XFleetTable.DrainTimeoutSec) ?? _usualDrainTimeout,
         };
         return settings.IsWithdrawn ? settings with { Delay = section.One(XFleetTable.AnnounceDelaySec) ?? _usualDelay } : settings;
@@ -97,6 +120,11 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
 
     internal static SettingError? FindMisuse(XFleetSection section)
     {
+        if (section.Has(XFleetTable.CheckPrimary) && WhyNoPrimary(section) is { } reason)
+        {
+            return new("CheckPrimary", $"CheckPrimary= {reason}");
+        }
+
         if (section.Has(XFleetTable.Port))
         {
             return null;
@@ -110,7 +138,33 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
         return section.Has(XFleetTable.Route) ? new("Route", "Route= needs Port=auto, or Port= with the program's own port") : null;
     }
 
-    /// <summary>Returns the first route that leads to the path, or else the first one. Exact hosts and https go first.</summary>
-    private static Route? ChooseRoute(IEnumerable<Route> routes, string path) =>
-        routes.MaxBy(route => ($"{path}/".StartsWith($"{route.Prefix}/", StringComparison.Ordinal), !route.IsWildcard, route.IsSecure));
+    private static string? WhyNoPrimary(XFleetSection section)
+    {
+        if (section.One(XFleetTable.Backup) is not (null or BackupSettings.None))
+        {
+            return "cannot be used with Backup=, because replication would undo a restore: back up a dump in another unit";
+        }
+
+        if (section.One(XFleetTable.Surge) == true)
+        {
+            return "cannot be used with Surge=true, because a standby takes over in a deployment: remove Surge=";
+        }
+
+        return section.Has(XFleetTable.Port) ? null : "needs Port=, with the port of the primary's clients";
+    }
+
+    private static Uri? Fill(Uri? url, int port) => url?.Port == OwnPort ? new UriBuilder(url) { Port = port }.Uri : url;
+
+    /// <summary>Returns the first route that leads to a check's bare path, or else the first one. Exact hosts and https go first.</summary>
+    private static Route? ChooseRoute(IEnumerable<Route> routes, Uri? check)
+    {
+        if (check?.Port != OwnPort)
+        {
+            return null;
+        }
+
+        string path = $"{check.LocalPath}/";
+        var route = routes.MaxBy(one => (path.StartsWith($"{one.Prefix}/", StringComparison.Ordinal), !one.IsWildcard, one.IsSecure));
+        return route is null ? null : route with { Host = Route.SampleOf(route.Host) };
+    }
 }

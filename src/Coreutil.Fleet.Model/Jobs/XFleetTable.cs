@@ -106,6 +106,14 @@ public static class XFleetTable
         Warn = line => line.FindInAddress(),
     });
 
+    public static XFleetSetting<Uri> CheckPrimary { get; } = Add<Uri>(new("CheckPrimary", CheckUrl)
+    {
+        Expected = "a path, or a URL such as http://:8008/primary",
+        HasUrl = true,
+        Warn = line => line.FindInAddress(),
+        Revision = _ => ServiceSettings.RevisionOfPrimaries,
+    });
+
     public static XFleetSetting<TimeSpan?> CheckTimeoutSec { get; } = Add(CheckTime("CheckTimeoutSec"));
 
     public static XFleetSetting<TimeSpan?> CheckIntervalSec { get; } = Add(CheckTime("CheckIntervalSec"));

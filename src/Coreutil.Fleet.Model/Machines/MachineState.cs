@@ -75,6 +75,11 @@ public sealed record MachineState
     /// <summary>The machine stops its units when it is cut off. False before 0.5.0.</summary>
     public bool HasFence { get; init; }
 
+    public bool CanReboot { get; init; }
+
+    /// <summary>The machine has /run/reboot-required.</summary>
+    public bool NeedsReboot { get; init; }
+
     /// <inheritdoc cref="LoadedVolumes"/>
     public ImmutableSortedDictionary<string, string> DataOf { get; init; } = NoMetadata;
 

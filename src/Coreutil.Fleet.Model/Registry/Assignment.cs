@@ -24,6 +24,9 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
 
     /// <summary>The disk that the engine has seen in the machine. With another one, the units might start without their data.</summary>
     public string? Disk { get; init; }
+
+    /// <summary>The machine must reboot if it has this <see cref="RebootMark.Instance"/>.</summary>
+    public string? Reboot { get; init; }
 }
 
 /// <summary>A unit that should be on a machine, with the hash of its unit file.</summary>

@@ -175,6 +175,10 @@ public sealed record DeployStep(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsExcused { get; init; }
 
+    /// <summary>The instance has had clients, and its new file has <c>CheckPrimary=</c>. So healthy standbys are not enough.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool NeedsPrimary { get; init; }
+
     /// <summary>The desired state before the step, if the step changes it because a timer, socket or path comes or goes.</summary>
     public TargetState? FromTarget { get; init; }
 

@@ -16,6 +16,14 @@ public sealed record Drain(StopLimits Limits, string? Failure = null)
     /// <summary>The machine was away when the drain began, so its absence is no failure.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool WasAway { get; init; }
+
+    public RebootMark? Reboot { get; init; }
+
+    /// <summary>The machine may go down at any moment, or is down.</summary>
+    [JsonIgnore]
+    public bool IsRebooting => Reboot is { Stage: not RebootStage.Draining };
+
+    public Drain At(RebootStage stage) => this with { Reboot = Reboot! with { Stage = stage } };
 }
 
 /// <summary>A drain that the engine has halted, as reports show it.</summary>

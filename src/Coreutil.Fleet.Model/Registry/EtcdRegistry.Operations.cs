@@ -123,13 +123,13 @@ public sealed partial class EtcdRegistry
         return EchoAsync(keys.SetAsync(paths.Drained(machineId), value, new(), cancel), cancel);
     }
 
-    public Task<ulong> ChangeDrainAsync(string machineId, Drain present, Drain wanted, CancellationToken cancel)
+    public Task<ulong> ChangeDrainAsync(string machineId, Drain? present, Drain? wanted, CancellationToken cancel)
     {
         return SwapAsync(paths.Drained(machineId), IsPresent, Write(wanted), cancel);
 
-        bool IsPresent(string? text) => text is not null && Write(OperationJson.ReadDrain(text)) == Write(present);
+        bool IsPresent(string? text) => Write(text is null ? null : OperationJson.ReadDrain(text)) == Write(present);
 
-        static string Write(Drain drain) => JsonSerializer.Serialize(drain, OperationJson.Default.Drain);
+        static string? Write(Drain? drain) => drain is null ? null : JsonSerializer.Serialize(drain, OperationJson.Default.Drain);
     }
 
     public async Task BeginOperationAsync(Operation operation, IEnumerable<StoredUnit> files, CancellationToken cancel)

@@ -115,7 +115,7 @@ public interface IRegistry : IApplicationRegistry
     Task<ulong> RelocateAsync(string name, Relocation relocation, CancellationToken cancel);
 
     /// <summary>Returns the index of the write, or 0 if a user has changed or ended the drain.</summary>
-    Task<ulong> ChangeDrainAsync(string machineId, Drain present, Drain wanted, CancellationToken cancel);
+    Task<ulong> ChangeDrainAsync(string machineId, Drain? present, Drain? wanted, CancellationToken cancel);
 
     /// <summary>Stores the files and the operation, unless its ID is in use.</summary>
     Task BeginOperationAsync(Operation operation, IEnumerable<StoredUnit> files, CancellationToken cancel);

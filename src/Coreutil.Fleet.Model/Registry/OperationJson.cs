@@ -56,7 +56,8 @@ public sealed partial class OperationJson : JsonSerializerContext
 
     /// <summary>Any value marks the machine as drained. caacb7b writes <c>true</c>.</summary>
     public static Drain ReadDrain(string? text) =>
-        TryRead(text, Default.Drain) is { } drain && AreWhole(drain.Moved ?? []) ? drain : new(Records.StopLimits.Default);
+        TryRead(text, Default.Drain) is { } drain && AreWhole(drain.Moved ?? []) && drain.Reboot?.Units.Contains(null) != true
+            ? drain : new(Records.StopLimits.Default);
 
     public static Operation? ReadOperation(string? text)
     {
@@ -65,7 +66,11 @@ public sealed partial class OperationJson : JsonSerializerContext
             return null;
         }
 
-        return AreWhole([.. operation.Finished, .. operation.Pending]) && !request.HasNull ? operation : null;
+        OperationStep[] steps = [.. operation.Finished, .. operation.Pending];
+        bool areWhole = request.Kind == Records.OperationKind.Reboot
+            ? steps.All(step => step is { Machine: not null, Units.IsDefault: false } && !step.Units.Contains(null!))
+            : AreWhole(steps);
+        return areWhole && !request.HasNull ? operation : null;
     }
 
     public static ImmutableArray<Preparation> ReadPreparations(string? text) =>

@@ -37,6 +37,7 @@ public static class RegistryJson
     private const string VitalsMember = "x-vitals";
     private const string ResticMember = "x-restic";
     private const string FenceMember = "x-fence";
+    private const string RebootMember = "x-reboot-required";
     private const string EndpointMember = "x-endpoint";
     private const string WithdrawalMember = "x-withdrawal";
     private const string CheckWarningMember = "x-check-warning";
@@ -104,6 +105,11 @@ public static class RegistryJson
             json.WriteBoolean(FenceMember, true);
         }
 
+        if (machine.CanReboot)
+        {
+            json.WriteBoolean(RebootMember, machine.NeedsReboot);
+        }
+
         if (!machine.DataOf.IsEmpty)
         {
             WritePairs(json, DataMember, machine.DataOf);
@@ -165,6 +171,8 @@ public static class RegistryJson
         DataOf = ReadPairs(root, DataMember),
         HasRestic = root.TryGetProperty(ResticMember, out _),
         HasFence = root.TryGetProperty(FenceMember, out _),
+        CanReboot = root.TryGetProperty(RebootMember, out var required),
+        NeedsReboot = required.ValueKind == JsonValueKind.True,
         Architecture = ForeignName.Clean(Text(root, ArchitectureMember)),
         Vitals = root.TryGetProperty(VitalsMember, out var vitals) ? OperationJson.ReadVitals(vitals.GetRawText()) : MachineVitals.None,
         PortFilter = root.TryGetProperty(FilterMember, out var filter) ? ReadPortFilter(filter) : null,
@@ -296,6 +304,7 @@ public static class RegistryJson
         Instance = Text(root, InstanceMember),
         Endpoint = Text(root, EndpointMember),
         Withdrawal = ReadWithdrawal(root),
+        PrimaryClaim = TroubleJson.ReadClaim(root),
         CheckWarning = Text(root, CheckWarningMember),
         Container = ContainerJson.Read(root),
         Start = TroubleJson.ReadStart(root),
@@ -429,6 +438,11 @@ public static class RegistryJson
             json.WriteString("disk", disk);
         }
 
+        if (assignment.Reboot is { } instance)
+        {
+            json.WriteString("reboot", instance);
+        }
+
         if (assignment.Epoch is { } epoch)
         {
             json.WriteString("epoch", epoch);
@@ -444,6 +458,7 @@ public static class RegistryJson
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
         Copies = root.TryGetProperty("copies", out var copies) ? copies.Deserialize(OperationJson.Default.RecordedCopies) : [],
         Disk = Text(root, "disk"),
+        Reboot = Text(root, "reboot"),
         Epoch = Text(root, "epoch"),
     });
 

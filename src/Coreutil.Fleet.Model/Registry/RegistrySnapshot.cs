@@ -51,6 +51,9 @@ public sealed record RegistrySnapshot
     /// <summary>The operations by their IDs, including those that have ended recently.</summary>
     public ImmutableSortedDictionary<string, Operation> Operations { get; init; } = Sorted<Operation>();
 
+    public Operation? LastReboot =>
+        Operations.Values.Where(one => one.Request.Kind == OperationKind.Reboot).MaxBy(one => (one.IsOpen, one.Time));
+
     public ImmutableArray<Preparation> Preparations { get; init; } = [];
 
     public Move? Move { get; init; }
@@ -193,12 +196,17 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// <summary>The <c>HOST:PORT</c> of a unit with <c>Port=</c>, while it is healthy.</summary>
     public string? Endpoint { get; init; }
 
-    /// <summary>Takes the place of <see cref="Endpoint"/> while the unit is busy, frozen or stopping.</summary>
+    /// <summary>Takes the place of <see cref="Endpoint"/> while the unit is busy, frozen, stopping or a standby.</summary>
     public Withdrawal? Withdrawal { get; init; }
 
     public bool IsBusy => Withdrawal?.Reason == WithdrawalReason.Busy;
 
     public bool IsLingering => Withdrawal?.IsLingering == true;
+
+    public bool IsStandby => Withdrawal?.Reason == WithdrawalReason.Standby;
+
+    /// <summary>Null unless the unit passes <c>CheckPrimary=</c>. A claim that began later has a higher number.</summary>
+    public long? PrimaryClaim { get; init; }
 
     /// <summary>Why a check that passes proves little, or null. It continues a sentence that begins with the unit's name.</summary>
     public string? CheckWarning { get; init; }

@@ -24,12 +24,13 @@ public enum TroubleCode
 /// <summary>Decisions use the code. The text is for people, and continues a sentence that begins with the unit's name.</summary>
 public sealed record UnitTrouble(TroubleCode Code, string Text);
 
-/// <summary>The members for a <see cref="UnitTrouble"/> and the result of a start, in the registry and in the API.</summary>
+/// <summary>The members for a <see cref="UnitTrouble"/>, a start's result and a primary's claim, in the registry and in the API.</summary>
 public static class TroubleJson
 {
     private const string Member = "x-trouble";
     private const string CodeMember = "x-trouble-code";
     private const string StartMember = "x-start";
+    private const string ClaimMember = "x-primary-claim";
 
     // Before revision 5 a fleetd publishes only a text, which begins with these words.
     private static readonly (string Start, TroubleCode Code)[] _olderTexts =
@@ -60,7 +61,14 @@ public static class TroubleJson
         {
             json.WriteString(StartMember, start.ToString());
         }
+
+        if (state.PrimaryClaim is { } claim)
+        {
+            json.WriteNumber(ClaimMember, claim);
+        }
     }
+
+    public static long? ReadClaim(JsonElement state) => state.TryGetProperty(ClaimMember, out var claim) ? claim.GetInt64() : null;
 
     public static string? Read(JsonElement state) => state.TryGetProperty(Member, out var trouble) ? trouble.ToString() : null;
 

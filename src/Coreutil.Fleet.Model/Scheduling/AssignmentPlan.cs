@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -44,6 +45,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
             {
                 IsStandby = standbys.Contains(id),
                 Disk = snapshot.Machines[id].Disk,
+                Reboot = after.Drains.GetValueOrDefault(id)?.Reboot is { Stage: RebootStage.Ordered } mark ? mark.Instance : null,
                 Preparations = [.. preparations[id]],
                 Copies = [.. copies.OrderBy(copy => copy.Unit, StringComparer.Ordinal)],
             };
@@ -73,7 +75,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// for new ones.
     /// </summary>
     private static bool IsOutdated(string machineId, Assignment? told, ClusterState after) =>
-        !after.Late.Contains(machineId)
+        !after.Late.Contains(machineId) || told?.Reboot is not null
         || told?.Preparations.Any(order => order.Task is not null) == true
         || told?.Units.All(unit =>
             after.Jobs.TryGetValue(unit.Name, out var job) && unit == DesiredUnit.Of(job, machineId) && (job.IsGlobal || job.TargetMachine == machineId)) != true;
@@ -99,7 +101,8 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// True if the machine already has these orders. Units that have left since then do not matter to the machine, so they are not worth a write.
     /// </summary>
     private static bool IsTold(Assignment? told, Assignment wanted) =>
-        told is not null && (told.IsStandby, told.Epoch, told.Disk) == (wanted.IsStandby, wanted.Epoch, wanted.Disk)
+        told is not null
+        && (told.IsStandby, told.Epoch, told.Disk, told.Reboot) == (wanted.IsStandby, wanted.Epoch, wanted.Disk, wanted.Reboot)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
         && told.Units.SequenceEqual(wanted.Units) && told.Copies.SequenceEqual(wanted.Copies) && wanted.Leaving.All(told.Leaving.Contains);
 

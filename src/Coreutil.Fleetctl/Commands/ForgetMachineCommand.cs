@@ -43,7 +43,8 @@ internal static class ForgetMachineCommand
             string? refusal = found.Candidates switch
             {
                 _ when lost is null => NotOurs,
-                [] or [{ Presence: Presence.Away }] => $"Machine {word} is not among the lost machines: see 'fleetctl list-machines --all'",
+                [] or [{ Presence: Presence.Away, IsDrained: false }] =>
+                    $"Machine {word} is not among the lost machines: see 'fleetctl list-machines --all'",
                 [{ Presence: Presence.Present } present] => $"Machine {present.Id} is alive: stop its fleetd",
                 [var one] => await api.ForgetMachineAsync(one.Id, cancel) ? null : NotOurs,
                 _ => $"Error forgetting machine: {found.Refusal}",

@@ -24,7 +24,7 @@ internal static class StatusCommand
     {
         var units = new Argument<string[]>("UNIT...") { Arity = ArgumentArity.ZeroOrMore };
         var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port.", DefaultValueFactory = _ => SshSettings.DefaultPort };
-        var machine = new Option<string?>("--machine") { Description = "For a global unit: only on this machine." };
+        var machine = new Option<string?>("--machine") { Description = "For a global unit or --failover: only on this machine." };
 
         // For an unknown flag, fleet 1.0 prints its help and exits with 0. Scripts, such as fleet's own tests, use this flag, so accept it.
         var noBlock = new Option<bool>("--no-block");
@@ -34,7 +34,7 @@ internal static class StatusCommand
         var overview = new StatusOverview(app);
         overview.AddTo(command);
         command.SetAction((parsed, cancel) => parsed.GetRequiredValue(units).Length == 0 || overview.HasOptions(parsed)
-            ? overview.RunAsync(session, parsed, hasSelection: parsed.GetRequiredValue(units).Length > 0 || parsed.GetValue(machine) is not null, cancel)
+            ? overview.RunAsync(session, parsed, hasUnits: parsed.GetRequiredValue(units).Length > 0, parsed.GetValue(machine), cancel)
             : RunUnitsAsync(parsed, cancel));
         return command;
 

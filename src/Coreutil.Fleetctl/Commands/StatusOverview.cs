@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Operations;
@@ -17,21 +18,25 @@ internal sealed partial class StatusOverview(AppOption app)
 {
     private const int LongestTable = 10;
     private readonly OutputOption _output = new();
+    private readonly Option<bool> _isFailover = new("--failover") { Description = "Show what the loss of each machine would take down" };
     private readonly Option<bool> _isWatching = new("--watch", "-w") { Description = "Without a unit: print the overview again whenever it changes" };
 
     public void AddTo(Command command)
     {
         command.Add(_isWatching);
+        command.Add(_isFailover);
         _output.AddTo(command);
     }
 
-    public bool HasOptions(ParseResult parsed) => parsed.GetValue(_isWatching) || _output.IsJson(parsed);
+    public bool HasOptions(ParseResult parsed) => parsed.GetValue(_isWatching) || parsed.GetValue(_isFailover) || _output.IsJson(parsed);
 
-    public async Task<int> RunAsync(FleetctlSession session, ParseResult parsed, bool hasSelection, CancellationToken cancel)
+    public async Task<int> RunAsync(FleetctlSession session, ParseResult parsed, bool hasUnits, string? machine, CancellationToken cancel)
     {
-        if (hasSelection)
+        bool isFailover = parsed.GetValue(_isFailover);
+        if (hasUnits || (machine is not null && !isFailover))
         {
-            await session.Context.Error.WriteLineAsync("--watch and -o json take no unit, and --machine needs one.".AsMemory(), cancel);
+            string misuse = isFailover ? "--failover takes no unit." : "--watch and -o json take no unit, and --machine needs one.";
+            await session.Context.Error.WriteLineAsync(misuse.AsMemory(), cancel);
             return ExitCode.Usage;
         }
 
@@ -44,8 +49,13 @@ internal sealed partial class StatusOverview(AppOption app)
             message => $"Error retrieving the overview: {message}",
             cancel);
 
-        async Task<int> ShowAsync(IFleetApi api, AppletContext context, CancellationToken stop) =>
-            await PrintAsync(api, context, isJson, stop, await app.FindAsync(api, parsed, stop));
+        async Task<int> ShowAsync(IFleetApi api, AppletContext context, CancellationToken stop)
+        {
+            var only = await app.FindAsync(api, parsed, stop);
+            return isFailover
+                ? await new StatusFailover(api, context, only).PrintAsync(machine, isJson, stop)
+                : await PrintAsync(api, context, isJson, stop, only);
+        }
     }
 
     internal static async Task<int> PrintAsync(
@@ -90,9 +100,12 @@ internal sealed partial class StatusOverview(AppOption app)
             machine.Id, machine.Ip, .. hasHosts ? (string[])[machine.Name] : [],
             machine.State, $"{machine.Running}/{machine.Wanted}", LastSeenOf(machine),
         ]);
+        var replicated = overview.Units.Where(unit => unit.State == UnitRow.Standby).Select(unit => Instance.ServiceOf(unit.Name))
+            .ToHashSet();
         var units = overview.Units
-            .Where(unit => hasAllUnits || unit is not ({ State: UnitRow.Running, Restarts: 0 } or { State: UnitRow.Stopped }))
-            .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Inactive or UnitRow.Skipped or UnitRow.Stopped)
+            .Where(unit => hasAllUnits || replicated.Contains(Instance.ServiceOf(unit.Name))
+                || unit is not ({ State: UnitRow.Running, Restarts: 0 } or { State: UnitRow.Stopped }))
+            .OrderBy(unit => unit.State is UnitRow.Running or UnitRow.Standby or UnitRow.Inactive or UnitRow.Skipped or UnitRow.Stopped)
             .ThenBy(unit => unit.State is not (UnitRow.Failed or UnitRow.Lost))
             .Select(unit => (string[])[unit.Name, NameOf(unit.Machine), unit.State, $"{unit.Restarts}", DetailOf(unit)]);
         var events = overview.Events.Take(LongestTable).Reverse().Select(happened => (string[])
@@ -104,6 +117,7 @@ internal sealed partial class StatusOverview(AppOption app)
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
             + string.Concat(overview.OtherDeployments.Select(other => $"Earlier deployment: {Cell(other)}\n"))
             + string.Concat((overview.HaltedDrains ?? []).Select(drain => Cell($"Halted drain of {drain.Machine}: {drain.Reason}") + "\n"))
+            + (overview.Reboot is { } reboot ? $"Reboot: {Cell(reboot)}\n" : "")
             + $"etcd: {PlainText.Of(etcd.Summary)}\n"
             + AlertsOf(overview)
             + WarningsOf(overview)

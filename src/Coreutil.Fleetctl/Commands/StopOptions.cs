@@ -4,8 +4,9 @@ using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleetctl.Commands;
 
-/// <summary>The limits of drain, rebalance and restart.</summary>
-internal sealed class StopOptions
+/// <summary>The limits of drain, rebalance, restart and reboot.</summary>
+internal sealed class StopOptions(
+    string timeoutHelp = "Fail if a unit may not stop, or is not healthy again, within this time", string timeout = "5m")
 {
     private readonly Option<int> _maxUnavailable = new("--max-unavailable")
     {
@@ -13,8 +14,7 @@ internal sealed class StopOptions
         DefaultValueFactory = _ => StopLimits.Default.MaxUnavailable,
     };
 
-    private readonly Option<TimeSpan> _timeout =
-        DurationOption.Create("Fail if a unit may not stop, or is not healthy again, within this time", "--timeout", "5m");
+    private readonly Option<TimeSpan> _timeout = DurationOption.Create(timeoutHelp, "--timeout", timeout);
 
     public void AddTo(Command command) => Array.ForEach<Option>([_maxUnavailable, _timeout], command.Add);
 

@@ -33,7 +33,7 @@ internal sealed class UnitLocator(IFleetApi api, string word, string? machine, A
         }
     }
 
-    /// <summary>A template stands for one of its instances, preferably a healthy one.</summary>
+    /// <summary>A template stands for one of its instances, preferably the primary or a healthy one.</summary>
     /// <exception cref="FleetApiException">The argument means no unit on exactly one machine.</exception>
     internal static async Task<UnitStateEntry> FindTargetAsync(
         IFleetApi api, string argument, MachineFilter machines, CancellationToken cancel)
@@ -61,7 +61,7 @@ internal sealed class UnitLocator(IFleetApi api, string word, string? machine, A
         }
 
         string nowhere = machines.Text.Length == 0 ? "on no machine" : $"not on machine {machines.Text}";
-        return found.MinBy(state => (!state.Activity.IsUp(), state.Trouble is not null))
+        return found.MinBy(state => (!state.Activity.IsUp(), -state.PrimaryClaim ?? 0, state.Trouble is not null))
             ?? throw new FleetApiException($"it is {nowhere}") { Advice = "See 'fleetctl list-units'." };
     }
 

@@ -137,10 +137,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             : OlderOperations.Follow(api.Operations, deployment, request);
         var end = await follower.FollowAsync(read, cancel);
         await TellDataAsync(deployment, request, cancel);
-        if (hasFailed)
-        {
-            await TellRestoreAsync(deployment, end, cancel);
-        }
+        await (hasFailed ? TellRestoreAsync(deployment, end, cancel) : AdmissionCheck.WarnAsync(context, end.Warnings));
 
         return hasFailed || end.Reason is null ? end.Phase : throw new FleetApiException(end.Reason.Text);
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleetctl.Selection;
 
@@ -7,6 +8,8 @@ namespace Coreutil.Fleetctl.Selection;
 internal static class MachineLegend
 {
     public static string ShortId(string id, bool isFull) => isFull || id.Length <= 8 ? id : $"{id[..8]}...";
+
+    public static string NameOf(string id, string? host) => string.IsNullOrEmpty(host) ? id : $"{host} ({DataTexts.ShortId(id)})";
 
     public static MachineEntry EntryOf(LostMachine machine) =>
         new(machine.Id, machine.PrimaryIp, ImmutableSortedDictionary<string, string>.Empty) { Name = machine.Name };

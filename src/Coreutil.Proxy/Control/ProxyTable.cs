@@ -28,7 +28,7 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
     /// <summary>The instances that are about to stop, each with the time after which its event streams and WebSockets end.</summary>
     public Dictionary<string, TimeSpan> Stopping { get => field ?? []; init; }
 
-    /// <summary>The instances that will never answer their requests.</summary>
+    /// <summary>The instances whose connections are reset, because they will never answer, or are no longer the primary.</summary>
     public string[] Frozen { get => field ?? []; init; }
 }
 

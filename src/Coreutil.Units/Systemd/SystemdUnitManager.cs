@@ -232,6 +232,14 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         _changed = _changed.Task.IsCompleted ? NewSignal() : _changed;
     }
 
+    public static async Task RebootAsync(CancellationToken cancel)
+    {
+        if (await HostCommand.RunAsync("systemctl", ["reboot"], cancel) is { ExitCode: not 0 } refusal)
+        {
+            throw new SystemdException($"systemctl reboot ended with {refusal.ExitCode}: {refusal.Text.Trim()}");
+        }
+    }
+
     public async Task<bool> IsHostStoppingAsync(CancellationToken cancel)
     {
         try

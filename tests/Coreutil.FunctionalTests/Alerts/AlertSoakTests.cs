@@ -91,7 +91,7 @@ public sealed class AlertSoakTests
         [
             "AlertsNotDelivered", "CertificateMissing", "ConnectIsBlocked", "EtcdDiskIsFull", "EtcdHasAlarm", "EtcdMembersUnknown",
             "FleetClusterDown", "FleetRegistryUnreachable", "FleetTimerOverdue", "FleetUnitHasWarning", "FleetUnitUnhealthy",
-            "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
+            "FleetNoPrimary", "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
         ];
         Assert.Empty(Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Except(ofOtherTests));
     }

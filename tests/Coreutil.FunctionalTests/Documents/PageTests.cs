@@ -17,7 +17,10 @@ public sealed class PageTests
     {
         var lines = Page.CodeLines(Page.WithoutSavedFiles(Page.Read(path))).ToArray();
         string[] classes =
-            ["Documents/GuideTests", "Documents/ExampleTests", "Documents/ShopTests", "Containers/FeedsTests", "Firewall/WireGuardTests"];
+            [
+            "Documents/GuideTests", "Documents/ExampleTests", "Documents/ShopTests", "Containers/FeedsTests", "Firewall/WireGuardTests",
+            "Failover/FailoverSite",
+        ];
         string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/{name}.cs")));
 
         Assert.All(

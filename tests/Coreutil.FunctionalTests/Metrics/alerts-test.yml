@@ -282,6 +282,7 @@ tests:
       - { series: 'fleet_alert{job="c",instance="a",name="CertificateMissing",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="ConnectIsBlocked",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitUnhealthy",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetNoPrimary",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitHasWarning",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetTimerOverdue",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="OutOfMemory",subject="s"}', values: 1 stale }
@@ -304,6 +305,7 @@ tests:
           - { labels: '{alertname="CertificateMissing",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="ConnectIsBlocked",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitUnhealthy",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetNoPrimary",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitHasWarning",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetTimerOverdue",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="OutOfMemory",job="c",subject="s"}', value: 1 }

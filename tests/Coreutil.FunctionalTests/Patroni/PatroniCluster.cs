@@ -10,7 +10,7 @@ namespace Coreutil.FunctionalTests.Patroni;
 internal sealed class PatroniCluster : IAsyncDisposable
 {
     private const int Size = 3;
-    private static readonly string _example = Path.Combine(Published.Root, "examples", "patroni.yml");
+    private static readonly string _example = Path.Combine(Published.Root, "tests/Coreutil.FunctionalTests/Patroni/patroni.yml");
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
 
     private readonly TemporaryDirectory _directory = new();
@@ -175,7 +175,7 @@ internal sealed class PatroniCluster : IAsyncDisposable
             home);
     }
 
-    /// <summary>The example configuration for users, with the directories of this machine and with shorter times.</summary>
+    /// <summary>The settings of patroni.yml, with the directories of this machine and with shorter times.</summary>
     private async Task<string> SettingsAsync(int machine, string home)
     {
         string example = await File.ReadAllTextAsync(_example);

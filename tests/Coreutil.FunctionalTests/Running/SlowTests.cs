@@ -4,6 +4,7 @@ using Coreutil.FunctionalTests.Cluster;
 using Coreutil.FunctionalTests.Containers;
 using Coreutil.FunctionalTests.Documents;
 using Coreutil.FunctionalTests.Etcd;
+using Coreutil.FunctionalTests.Failover;
 using Coreutil.FunctionalTests.Firewall;
 using Coreutil.FunctionalTests.Fleet;
 using Coreutil.FunctionalTests.Ingress;
@@ -30,6 +31,7 @@ internal static class SlowTests
     [
         new(Pace.Long, typeof(GuideTests)),
         new(Pace.Long, typeof(ShopTests)),
+        new(Pace.Long, typeof(FailoverTests)),
         new(Pace.Long, typeof(ExampleTests)),
         new(Pace.Long, typeof(FeedsTests)),
         new(Pace.Long, typeof(ContainerUnitTests)),

@@ -6,6 +6,8 @@ namespace Coreutil.FunctionalTests.Units;
 /// <summary>A machine with a real systemd. systemd-nspawn boots Debian on an overlay of a root directory that build.sh keeps in the cache.</summary>
 internal sealed class NspawnHost : IAsyncDisposable
 {
+    private const int RebootExitCode = 133;
+
     private static int _count;
 
     private readonly string _directory;
@@ -13,6 +15,7 @@ internal sealed class NspawnHost : IAsyncDisposable
     private readonly string _script;
     private Process _process = null!;
     private string _leader = "";
+    private volatile bool _wantsReboot;
 
     private NspawnHost(string directory, string name, string script)
     {
@@ -52,6 +55,8 @@ internal sealed class NspawnHost : IAsyncDisposable
 
     /// <summary>The name is short enough for a network interface.</summary>
     public string Name => _name;
+
+    public int Boots { get; private set; }
 
     /// <summary>The temporary directory of the tests does not exist in the host.</summary>
     private string[] Entrance => ["-t", _leader, "-m", "-p", "-u", "-i", "-n", "--", "/usr/bin/env", "-u", "TMPDIR"];
@@ -144,6 +149,19 @@ internal sealed class NspawnHost : IAsyncDisposable
         await CrashAsync();
         _process.Dispose();
         await BootAsync();
+    }
+
+    /// <summary>Boots the host again after each reboot of its own, for which systemd-nspawn only ends with a special code.</summary>
+    public async Task FollowRebootsAsync(CancellationToken until)
+    {
+        for (; !until.IsCancellationRequested; await Task.Delay(200, CancellationToken.None))
+        {
+            if (_wantsReboot)
+            {
+                _wantsReboot = false;
+                await RestartAsync();
+            }
+        }
     }
 
     /// <summary>Ends all processes but the first one, and boots again (systemd-soft-reboot.service(8)).</summary>
@@ -263,6 +281,9 @@ internal sealed class NspawnHost : IAsyncDisposable
     private async Task BootAsync()
     {
         _process = Published.Start("unshare", ["--mount", "--propagation", "private", "bash", "-c", _script]);
+        _process.Exited += (ended, _) => _wantsReboot = ((Process)ended!).ExitCode == RebootExitCode;
+        _process.EnableRaisingEvents = true;
+        Boots++;
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
         _leader = await LeaderOfAsync(_process);

@@ -37,7 +37,7 @@ internal sealed class FakeMachine : IAsyncDisposable
         Units = new(Manager, new(Path.Combine(_directory, "launched")), new SpecifierContext { HostName = "host" });
         Containers = new(new("unix:///nowhere/docker.sock"), Time, Log);
         Checks = new(Time);
-        Health = new(Checks, new(Keys, Layout, Id, Ttl, Time), Id, () => "127.0.0.1", Time, Log);
+        Health = new(Checks, new(Checks, Registry, Time), new(Keys, Layout, Id, Ttl, Time), Id, () => "127.0.0.1", Time, Log);
         var open = new OpenRuns(Path.Combine(_directory, "runs"));
         Runs = new(Registry, Manager, Units, open, Id, Time, Log);
         Repairs = new(Time);

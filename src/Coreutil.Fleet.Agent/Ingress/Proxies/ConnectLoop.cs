@@ -87,7 +87,7 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
     }
 
     private static ProxyTable Build(Listeners ports, RoutingTable table) =>
-        new(Routes: [], [.. ports.Values.Select(one => PortOf(one, table))]);
+        new(Routes: [], [.. ports.Values.Select(one => PortOf(one, table))]) { Frozen = [.. table.FindDemoted()] };
 
     private static ProxyPort PortOf(Connection connection, RoutingTable table)
     {

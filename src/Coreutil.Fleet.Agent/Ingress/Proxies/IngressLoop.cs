@@ -167,7 +167,7 @@ internal sealed class IngressLoop(
             IsDrained = table.CanSpareIngress(MachineId),
             Lingering = [.. isLingering[true].Select(one => one.Endpoint)],
             Stopping = isLingering[false].ToDictionary(one => one.Endpoint, one => one.StreamTimeout),
-            Frozen = [.. table.FindWithdrawn(WithdrawalReason.Frozen).Select(one => one.Endpoint)],
+            Frozen = [.. table.FindWithdrawn(WithdrawalReason.Frozen).Select(one => one.Endpoint), .. table.FindDemoted()],
             TrustedProxies = [.. config.TrustedProxies.Select(network => $"{network}")],
             AcceptsProxyProtocol = config.AcceptsProxyProtocol,
             LogsRequests = config.LogsRequests,

@@ -41,8 +41,9 @@ internal sealed class SplitDataRule : IAdmissionRule
 
     private static bool AreSeparate(Job job, Job other, Outcome outcome)
     {
+        bool isReplica = job.Service == other.Service && job.Requirements.Service.HasPrimary;
         bool namesSameData = DataClaim.DataOf(job).Intersect(DataClaim.DataOf(other)).Any();
-        return job.Name != other.Name && !(namesSameData && outcome.AreTied(job, other));
+        return job.Name != other.Name && !isReplica && !(namesSameData && outcome.AreTied(job, other));
     }
 
     private static Violation Describe(Job job, Job other, string line)

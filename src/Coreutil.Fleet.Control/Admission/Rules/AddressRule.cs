@@ -64,6 +64,11 @@ internal sealed class AddressRule : IAdmissionRule
         {
             yield return new($"port {port}", job.Service, job.Name, $"Port={port}");
         }
+
+        if (job.Requirements.Service.PrimaryPort is { } second && !job.Application.HasOwnNetwork)
+        {
+            yield return new($"port {second}", job.Service, job.Name, $"port {second} of CheckPrimary=");
+        }
     }
 
     /// <summary>A place can have only one use.</summary>

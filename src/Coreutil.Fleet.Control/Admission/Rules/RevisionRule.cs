@@ -37,6 +37,12 @@ internal sealed class RevisionRule : IAdmissionRule
         var ofRoutes = new XFleetSection(job.Name, new(UnitText.Read(job.Unit.Text))).FindRevisionOfIngress();
         var ingresses = machines.Where(one => one.Ingress is not null);
         yield return new("an ingress", ingresses.MinBy(one => one.Revision), ofRoutes.Revision, ofRoutes.Setting);
+
+        // Any machine may get a client, and an older proxy would keep it on a former primary.
+        if (job.Requirements.Service.HasPrimary)
+        {
+            yield return new("a machine", machines.MinBy(one => one.Revision), ServiceSettings.RevisionOfPrimaries, "CheckPrimary");
+        }
     }
 
     private static Violation Describe(Job job, Need need, Proposal proposal)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -50,6 +51,9 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
         string machines = string.Concat(machineIds.Select(id => $"&machineID={Uri.EscapeDataString(id)}"));
         return CallAsync<MoveReport>(HttpMethod.Get, $"x-moves?max={most}&maxUnavailable={maxUnavailable}{machines}", null, cancel);
     }
+
+    public Task<MachineLoss[]> ForecastAsync(string? machineId, CancellationToken cancel) => CallAsync<MachineLoss[]>(
+        HttpMethod.Get, machineId is null ? "x-failover" : $"x-failover?machineID={Uri.EscapeDataString(machineId)}", null, cancel);
 
     public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel) =>
         CallAsync<MoveReport>(HttpMethod.Put, $"x-drained/{Uri.EscapeDataString(machineId)}", limits, cancel);

@@ -414,6 +414,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     {
         Restarts = RestartsJson.Read(state),
         Trouble = TroubleJson.Read(state),
+        PrimaryClaim = TroubleJson.ReadClaim(state),
         TroubleCode = TroubleJson.ReadCode(state),
         Start = TroubleJson.ReadStart(state),
         Container = ContainerJson.Read(state),

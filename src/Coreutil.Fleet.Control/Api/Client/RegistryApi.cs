@@ -48,11 +48,13 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     /// <summary>Works on a simulated store.</summary>
     /// <param name="read">Returns the present registry.</param>
-    internal RegistryApi(IKeysApi keys, RegistryKeys layout, TimeProvider time, Func<CancellationToken, Task<RegistrySnapshot>> read)
+    internal RegistryApi(
+        IKeysApi keys, RegistryKeys layout, TimeProvider time, Func<CancellationToken, Task<RegistrySnapshot>> read,
+        EtcdSurvey? etcd = null)
     {
         (_keys, _layout, _time, _read) = (keys, layout, time, read);
         _registry = new(keys, layout, new(keys, layout, time, NullLogger.Instance));
-        _etcd = new(_ => Task.FromResult(EtcdHealth.Unknown("a simulated store has no members")), time);
+        _etcd = etcd ?? new(_ => Task.FromResult(EtcdHealth.Unknown("a simulated store has no members")), time);
     }
 
     public IOperationsApi Operations => Changes;
@@ -67,8 +69,13 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     /// <summary>Only a simulation has one, because the key must not leave the machines.</summary>
     internal SecretKey? Key { get; init; }
 
-    private RegistryOperations Changes =>
-        field ??= new(_registry, ReadAsync, _time) { Files = Files, Key = Key is null ? null : new(Key), Requester = _requester };
+    private RegistryOperations Changes => field ??= new(_registry, ReadAsync, _time)
+    {
+        Files = Files,
+        Key = Key is null ? null : new(Key),
+        Requester = _requester,
+        Engine = new() { Etcd = _etcd },
+    };
 
     public void Dispose() => _http?.Dispose();
 
@@ -94,6 +101,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
             Trouble = state.Trouble,
             TroubleCode = state.TroubleCode,
             Start = state.Start,
+            PrimaryClaim = state.PrimaryClaim,
             Container = state.Container,
         })];
 

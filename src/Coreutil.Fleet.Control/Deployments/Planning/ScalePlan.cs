@@ -11,7 +11,8 @@ namespace Coreutil.Fleet.Deployments.Planning;
 /// <summary>What a scale needs to know of an instance.</summary>
 /// <param name="IsWorking">It is healthy, or lacks only the first answer of its check.</param>
 /// <param name="IsUnavailable">It is not healthy, or an operation is about to stop it.</param>
-public sealed record ScaledInstance(string Name, XFleetRequirements Requirements, bool IsLaunched, bool IsWorking, bool IsUnavailable);
+public sealed record ScaledInstance(
+    string Name, XFleetRequirements Requirements, bool IsLaunched, bool IsWorking, bool IsUnavailable, bool IsPrimary = false);
 
 /// <summary>Plans the steps that give a template a number of numbered instances.</summary>
 public static class ScalePlan
@@ -50,7 +51,8 @@ public static class ScalePlan
             job.Requirements,
             IsLaunched: job.TargetState == TargetState.Launched,
             IsWorking: job.TargetState == TargetState.Launched && IsWorking(job),
-            IsUnavailable: unavailable.Contains(job.Name));
+            IsUnavailable: unavailable.Contains(job.Name),
+            IsPrimary: Primaries.Is(state, new(job.Name)));
 
         bool IsWorking(Job job) => Readiness.IsPresumedHealthy(state, new(job.Name)) || RunningJobs.IsRunning(state, job, machineId: null);
     }
@@ -66,7 +68,8 @@ public static class ScalePlan
         // An operation removes its extra instance, so that one neither counts nor has a free name.
         string[] extras = [.. instances.Where(one => one.Requirements.ExtraOf is not null).Select(one => one.Name)];
         var numbered = instances.Where(one => !extras.Contains(one.Name)).ToLookup(one => IsNumbered(one.Name));
-        var ranked = numbered[true].OrderBy(one => (!one.IsLaunched, !one.IsWorking, one.IsUnavailable, InstanceNumber.Of(one.Name)));
+        var ranked = numbered[true]
+            .OrderBy(one => (!one.IsLaunched, !one.IsWorking, one.IsUnavailable, !one.IsPrimary, InstanceNumber.Of(one.Name)));
         string[] present = [.. ranked.Select(one => one.Name)];
         string[] known = [.. present, .. former.Where(IsNumbered)];
         long lowest = known.Min(InstanceNumber.Of) ?? 1;

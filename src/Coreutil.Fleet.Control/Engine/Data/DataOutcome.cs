@@ -86,7 +86,7 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
 
         if (_run.Request.Kind == DataRunKind.Restore && step.Action == DataAction.Install)
         {
-            result = result with { Warnings = LostJobs.OfRestore(step.Unit, _run, state) };
+            result = result with { Warnings = [.. LostJobs.OfRestore(step.Unit, _run, state), .. WarnOfReplicas(step.Unit)] };
         }
 
         DataStep[] steps = [.. _run.Steps];
@@ -132,4 +132,9 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
             return isOfRun ? use with { Standing = DataStanding.Older } : use;
         }
     }
+
+    private IEnumerable<string> WarnOfReplicas(string unit) => state.Jobs.Values
+        .Where(job => job.TargetState == TargetState.Launched && DataView.AreSiblings(unit, job.Name) && !_run.Units.Contains(job.Name))
+        .Select(job => $"{job.Name} has kept running: if the instances replicate their data, that may undo the restore of {unit}")
+        .Take(1);
 }

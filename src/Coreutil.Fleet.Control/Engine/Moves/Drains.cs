@@ -55,26 +55,6 @@ public static class Drains
         return states.FirstOrDefault(copy => board.UnitsOn(copy.MachineId).All(job => job.Name != copy.UnitName))?.UnitName;
     }
 
-    /// <summary>Names each site that is down while the machines of these units are off. Returns null if there is none.</summary>
-    public static string[]? FindOutages(ClusterState state, IEnumerable<Stay> stays)
-    {
-        var staying = stays.Where(stay => stay.IsMeant).Select(stay => stay.Unit).ToHashSet();
-        var services = state.Jobs.Values.Where(job => job is { TargetState: TargetState.Launched, RunsOnce: false })
-            .ToLookup(job => job.Service);
-        string[] outages =
-        [
-            .. from job in services.Select(instances => instances.First())
-               from route in job.Application.Routes.Take(1)
-               let needed = Dependents.Of(job.Service, NeedsOf).Prepend(job.Service)
-               from service in needed.Where(one => services[one].All(unit => staying.Contains(unit.Name))).Take(1)
-               select $"{route} needs {service}, which stays, so the site is down while that machine is off",
-        ];
-        return outages.Length == 0 ? null : outages;
-
-        IEnumerable<string> NeedsOf(string service) =>
-            Dependency.UnitsOf(services[service].First(), DependencyKinds.Essential).Select(Instance.ServiceOf).Where(services.Contains);
-    }
-
     /// <summary>The reason why no other move begins at present.</summary>
     public static string? WhyNoNextMove(ClusterState state)
     {
@@ -111,7 +91,8 @@ public static class Drains
         var moves = ImmutableArray.CreateBuilder<Move>();
         var stays = ImmutableArray.CreateBuilder<Stay>();
         var groups = state.Drains.Keys.SelectMany(id => planner.Board.GroupsOn(id).Select(group => (From: id, Group: group)))
-            .OrderBy(place => place.Group.Any(job => Readiness.IsHealthy(state, job)));
+            .OrderBy(place => place.Group.Any(job => Readiness.IsHealthy(state, job)))
+            .ThenBy(place => place.Group.Any(job => Primaries.Is(state, new(job.Name))));
         foreach (var (from, group) in groups)
         {
             var drain = state.Drains[from];

@@ -75,7 +75,7 @@ public sealed class Rebalancer(ClusterState state, StopLimits limits, IEnumerabl
     }
 
     private bool IsMovable(ImmutableArray<Job> group) =>
-        group.All(job => !_moved.Contains(job.Name) && Readiness.IsHealthy(state, job))
+        group.All(job => !_moved.Contains(job.Name) && Readiness.IsHealthy(state, job) && !Primaries.Is(state, new(job.Name)))
         && !group.SelectMany(job => DataView.Of(job, state)).Any(view => view.IsKept)
         && (_planner.WhyFixed(group) ?? _planner.WhyBusy(group)) is null;
 

@@ -28,6 +28,9 @@ internal abstract record OperationAction
 
     public sealed record BeginMove(Move Move) : OperationAction;
 
+    /// <inheritdoc cref="Advance"/>
+    public sealed record ChangeDrain(string Machine, Drain? Present, Drain? Wanted, TimeSpan After = default) : OperationAction;
+
     /// <summary>Launches a unit that is only loaded, and then advances. A job forgets its run before.</summary>
     public sealed record Relaunch(Job Job, Operation Next) : OperationAction;
 

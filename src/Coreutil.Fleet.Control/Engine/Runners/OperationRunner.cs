@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -8,12 +9,12 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Engine.Runners;
 
 /// <summary>Carries out all operations. Only the leading engine calls it.</summary>
-internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILogger log)
+internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILogger log, EtcdSurvey? etcd = null)
 {
     private readonly Steadiness _timers = new(time);
     private readonly DeploymentRunner _deployments = new(registry, time, log);
     private readonly MoveRunner _moves = new(registry, time, log);
-    private readonly StepRunner _steps = new(registry);
+    private readonly StepRunner _steps = new(registry, etcd);
     private readonly BackupRunner _backups = new(registry, time);
 
     /// <inheritdoc cref="OperationPass.IsBusy"/>

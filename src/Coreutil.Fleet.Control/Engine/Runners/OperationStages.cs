@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -19,10 +20,11 @@ internal static class OperationStages
         {
             OperationKind.Restart => RestartOperation.Plan(request, state),
             OperationKind.Scale => ScalePlan.For(request, state),
+            OperationKind.Reboot => RebootRules.Plan(request, state),
             _ => ([], null),
         };
 
-    public static OperationAction Next(Operation operation, RegistrySnapshot snapshot, ClusterState state)
+    public static OperationAction Next(Operation operation, RegistrySnapshot snapshot, ClusterState state, EtcdHealth? etcd = null)
     {
         if (!operation.IsPlanned)
         {
@@ -34,6 +36,7 @@ internal static class OperationStages
             OperationKind.Restart => new RestartOperation(operation, snapshot, state).Next(),
             OperationKind.Scale => new ScaleOperation(operation, snapshot, state).Next(),
             OperationKind.Rebalance => RebalanceOperation.Next(operation, state),
+            OperationKind.Reboot => new RebootOperation(operation, snapshot, state, etcd ?? EtcdHealth.Unchecked).Next(),
             OperationKind.Deploy => Check(operation, state),
             _ => Halt(operation, new(ReasonCode.RegistryError, "its record in the registry is damaged")),
         };
@@ -62,7 +65,9 @@ internal static class OperationStages
             return new OperationAction.Wait(new(ReasonCode.Conflict, "a scale is changing units"));
         }
 
-        var (steps, refusal) = Plan(operation.Request, state);
+        bool isSecondReboot = operation.Request.Kind == OperationKind.Reboot
+            && snapshot.Operations.Values.Any(other => other is { IsOpen: true, IsPlanned: true, Request.Kind: OperationKind.Reboot });
+        var (steps, refusal) = isSecondReboot ? ([], OperationRules.OtherReboot) : Plan(operation.Request, state);
         if (refusal is not null)
         {
             return Halt(operation, new(ReasonCode.Conflict, refusal));

@@ -21,7 +21,7 @@ internal static class RebalanceOperation
             return OperationStages.Finish(operation);
         }
 
-        string[] moved = [.. operation.Finished.SelectMany(step => step.Units)];
+        string[] moved = [.. operation.Finished.Where(step => step.Action == StepAction.Move).SelectMany(step => step.Units)];
         var next = new Rebalancer(state, limits, moved).Plan(isNow: true).FirstOrDefault();
         next ??= new Rebalancer(state, limits, moved).Plan().FirstOrDefault();
         if (next is null)

@@ -47,7 +47,8 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
     {
         if (operation.Pending is not [var step, ..])
         {
-            return _surge.Finish();
+            var lack = Primaries.FindMissing(state, _request.Units).FirstOrDefault();
+            return lack is null ? _surge.Finish() : new OperationAction.Wait(lack, _request.Limits.Timeout);
         }
 
         if (step.Action == StepAction.Skip)
@@ -68,6 +69,11 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
         if (step.Action == StepAction.Launch)
         {
             return Launch(job);
+        }
+
+        if (step.Action == StepAction.Stop && IsPrimary(step) && operation.Pending.Any(other => IsOfStandby(other, job)))
+        {
+            return new OperationAction.Advance(operation with { Pending = [.. operation.Pending.OrderBy(IsPrimary)] });
         }
 
         return job.TargetState == TargetState.Launched
@@ -96,6 +102,10 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
     private static bool IsAwaited(Restart restart, Operation? by) =>
         by is { IsOpen: true, Pending: [var step, ..] }
         && (restart.Id, restart.Unit, restart.Machine) == (by.Id, step.Unit, step.Machine ?? restart.Machine);
+
+    private bool IsPrimary(OperationStep step) => Primaries.Is(state, new(step.Unit, step.Machine));
+
+    private bool IsOfStandby(OperationStep step, Job primary) => Instance.ServiceOf(step.Unit) == primary.Service && !IsPrimary(step);
 
     private OperationAction Follow(OperationStep step, Restart restart)
     {

@@ -1,13 +1,14 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Engine.Runners;
 
 /// <summary>Writes the decisions of <see cref="OperationStages"/> and <see cref="RestartStages"/>, and enforces their timeouts.</summary>
-internal sealed class StepRunner(IRegistry registry)
+internal sealed class StepRunner(IRegistry registry, EtcdSurvey? etcd)
 {
     private const int Writers = 16;
 
@@ -20,10 +21,21 @@ internal sealed class StepRunner(IRegistry registry)
         }
 
         var snapshot = pass.Index.Snapshot;
+        var releases = snapshot.Drained.Select(id => RebootOperation.Release(id, snapshot, pass.State));
+        foreach (var release in releases.OfType<OperationAction.ChangeDrain>())
+        {
+            pass.IsBusy = true;
+            if (pass.Measure($"release {release.Machine}", release.Present!) >= release.After)
+            {
+                pass.Add(cancel => CarryOutAsync(release, cancel));
+            }
+        }
+
         foreach (var operation in snapshot.Operations.Values.Where(one => one.IsOpen).OrderBy(one => one.Time))
         {
             pass.IsBusy = true;
-            var next = OperationStages.Next(operation, snapshot, pass.State);
+            var members = operation.Request.Kind == OperationKind.Reboot ? etcd?.Peek() : null;
+            var next = OperationStages.Next(operation, snapshot, pass.State, members);
             if (next.Preparation is { } preparation)
             {
                 pass.Preparations.Add(preparation);
@@ -39,7 +51,8 @@ internal sealed class StepRunner(IRegistry registry)
     /// <summary>Returns the action, a failure if it takes too long, or null if there is nothing to do yet.</summary>
     private static OperationAction? ApplyTimes(OperationAction action, Operation operation, OperationPass pass)
     {
-        var stage = (operation.Revision, action.GetType(), (action as OperationAction.Wait)?.Timeout);
+        var drain = (action as OperationAction.ChangeDrain)?.Present;
+        var stage = (operation.Revision, action.GetType(), (action as OperationAction.Wait)?.Timeout, drain?.Reboot?.Stage);
         var inStage = pass.Measure($"operation {operation.Id}", stage);
         return action switch
         {
@@ -49,6 +62,7 @@ internal sealed class StepRunner(IRegistry registry)
                 OperationStages.Halt(operation, wait.Reason.After(timeout)),
             OperationAction.Wait => null,
             OperationAction.Advance advance when inStage < advance.After => null,
+            OperationAction.ChangeDrain change when inStage < change.After => null,
             _ => action,
         };
     }
@@ -80,6 +94,7 @@ internal sealed class StepRunner(IRegistry registry)
         OperationAction.Advance advance => registry.ChangeOperationAsync(advance.Next, cancel),
         OperationAction.BeginRestart begin => registry.ChangeRestartAsync(begin.Present, begin.Restart, cancel),
         OperationAction.BeginMove begin => registry.ChangeMoveAsync(null, begin.Move, cancel),
+        OperationAction.ChangeDrain change => registry.ChangeDrainAsync(change.Machine, change.Present, change.Wanted, cancel),
         OperationAction.Relaunch relaunch => RelaunchAsync(relaunch, cancel),
         OperationAction.ChangeUnits change => ChangeUnitsAsync(change, cancel),
         _ => throw new InvalidOperationException("unknown action"),

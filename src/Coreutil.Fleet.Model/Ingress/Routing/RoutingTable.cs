@@ -42,6 +42,22 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     public Job[] UnitsOf(string service) =>
         [.. snapshot.Jobs.Values.Where(job => job.Requirements.Service.IsWithdrawn && UnitName.Prefix(job.Name) == service)];
 
+    public Job[] InstancesOf(string service) =>
+        [.. snapshot.Jobs.Values.Where(job => job.Requirements.Service.IsWithdrawn && job.Service == service)];
+
+    /// <summary>Returns the instances that pass <c>CheckPrimary=</c>. The latest leads, because a dead machine cannot withdraw.</summary>
+    public IEnumerable<PublishedState> FindClaims(Job[] units) =>
+        StatesOf(units).Where(state => state.PrimaryClaim is not null).OrderByDescending(state => state.PrimaryClaim);
+
+    /// <summary>Returns the endpoints that must lose their clients: those of standbys, and of instances beside a later primary.</summary>
+    public IEnumerable<string> FindDemoted()
+    {
+        var services = snapshot.States.Where(state => state.PrimaryClaim is not null).Select(state => Instance.ServiceOf(state.UnitName));
+        var outranked = services.Distinct().Select(InstancesOf).SelectMany(units => StatesOf(units).Except(FindEligible(units)));
+        return outranked.Select(state => state.Endpoint ?? state.Withdrawal?.Endpoint).OfType<string>()
+            .Union(FindWithdrawn(WithdrawalReason.Standby).Select(one => one.Endpoint));
+    }
+
     /// <summary>
     /// Returns the instances that get clients: the healthy ones, or else the busy and lingering ones. An instance on a vanished machine
     /// counts only while its service has no other one. Then it can do no harm, and perhaps only its fleetd is gone.
@@ -49,7 +65,7 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     public (PublishedState State, string Endpoint)[] FindServing(Job[] units)
     {
         var usable =
-            from state in StatesOf(units)
+            from state in FindEligible(units)
             let endpoint = state.IsBusy || state.IsLingering ? state.Withdrawal!.Endpoint : state.Endpoint
             where IsAddress(endpoint)
             group (state, endpoint) by (IsVanished: !MayLive(state.MachineId), IsBusy: state.Endpoint is null);
@@ -59,7 +75,7 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     public string[] EndpointsOf(Job[] units) => [.. FindServing(units).Select(one => one.Endpoint)];
 
     public PublishedState[] FindHealthy(Job[] units) =>
-        [.. StatesOf(units).Where(state => IsAddress(state.Endpoint) && MayLive(state.MachineId))];
+        [.. FindEligible(units).Where(state => IsAddress(state.Endpoint) && MayLive(state.MachineId))];
 
     /// <summary>True if a unit is stopping and still wanted, so a successor follows.</summary>
     public bool IsDraining(Job[] units)
@@ -108,6 +124,9 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
         return FindOwners(unloaded.Concat(Plans.Protected), job => job.Application.Routes)
             .Where(one => served.Value.Overlaps(one.Route.ListCoveringAddresses()));
     }
+
+    private IEnumerable<PublishedState> FindEligible(Job[] units) =>
+        FindClaims(units).FirstOrDefault() is { } primary ? [primary] : StatesOf(units);
 
     /// <summary>A copy that the engine has replaced never counts, so no clients write to two databases.</summary>
     private IEnumerable<PublishedState> StatesOf(Job[] units) =>

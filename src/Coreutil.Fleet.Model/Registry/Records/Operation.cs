@@ -12,6 +12,9 @@ public sealed record Operation(
     string Id, OperationRequest Request, OperationPhase Phase, ImmutableArray<OperationStep> Finished,
     ImmutableArray<OperationStep> Pending, DateTimeOffset Time, int Revision = 0, OperationReason? Reason = null)
 {
+    /// <summary>In an abort, this ID stands for that of the reboot under way.</summary>
+    public const string OpenReboot = "reboot";
+
     [JsonIgnore]
     public bool IsOpen => Phase == OperationPhase.Running;
 

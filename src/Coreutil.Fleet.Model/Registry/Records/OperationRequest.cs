@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Coreutil.Fleet.Registry.Records;
 
-/// <summary>Asks for a restart, a scale, a rebalance or a drain.</summary>
+/// <summary>Asks for a restart, a scale, a rebalance, a drain or a reboot.</summary>
 public sealed record OperationRequest(OperationKind Kind)
 {
     /// <summary>The most units of one restart or scale, because an operation is one value in etcd.</summary>
@@ -14,7 +14,7 @@ public sealed record OperationRequest(OperationKind Kind)
     /// <summary>The units to restart, or the template to scale.</summary>
     public string[] Units { get => field ?? []; init; }
 
-    /// <summary>The machines to drain.</summary>
+    /// <summary>The machines to drain or to reboot.</summary>
     public string[] Machines { get => field ?? []; init; }
 
     /// <summary>The instances of a scale, or the most moves of a rebalance.</summary>
@@ -32,6 +32,14 @@ public sealed record OperationRequest(OperationKind Kind)
     public bool IsImmediate { get; init; }
 
     public bool IsDryRun { get; init; }
+
+    /// <summary>A reboot skips the machines without /run/reboot-required.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool OnlyIfRequired { get; init; }
+
+    /// <summary>A reboot may take down a site, a single database, or an etcd of fewer than three members.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AcceptsOutages { get; init; }
 
     /// <summary>The JSON reader lets null into lists.</summary>
     [JsonIgnore]

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Coreutil.Fleet.Registry.Records;
 
-/// <summary>What every client sees of a deployment, a restart, a scale, a rebalance or a drain.</summary>
+/// <summary>What every client sees of a deployment, a restart, a scale, a rebalance, a drain or a reboot.</summary>
 /// <param name="Steps">The finished steps. A dry run has the planned ones.</param>
 /// <param name="Reason">Why the operation has failed. It is set in every phase but Running and Done.</param>
 public sealed record OperationStatus(
@@ -44,6 +44,7 @@ public enum OperationKind
     Scale,
     Rebalance,
     Drain,
+    Reboot,
 }
 
 public enum OperationPhase

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Coreutil.Fleet.Registry.Records;
 
 /// <param name="Action">A <see cref="StepAction"/>.</param>
-/// <param name="Units">One unit, or the units that move together.</param>
+/// <param name="Units">One unit, or the units that move together. A step of a reboot may have none.</param>
 /// <param name="Machine">The machine of the step, or the destination of a move.</param>
 public sealed record OperationStep(string Action, ImmutableArray<string> Units, string? Machine = null)
 {
@@ -20,8 +20,11 @@ public sealed record OperationStep(string Action, ImmutableArray<string> Units, 
     /// <summary>A remark for people, such as the reason why a unit is skipped.</summary>
     public string? Note { get; init; }
 
+    /// <summary>The <c>Instance</c> of the machine in the boot that a reboot ends.</summary>
+    public string? Instance { get; init; }
+
     [JsonIgnore]
-    public string Unit => Units[0];
+    public string Unit => Units.FirstOrDefault("");
 
     /// <summary>The same for one step at any stage.</summary>
     [JsonIgnore]
@@ -52,4 +55,8 @@ public static class StepAction
     /// <summary>The unit does not change, but must work.</summary>
     public const string Check = "check";
     public const string Skip = "skip";
+    public const string Reboot = "reboot";
+
+    /// <summary>The machine has rebooted, and its member and units must work again.</summary>
+    public const string Recover = "recover";
 }

@@ -12,9 +12,12 @@ public enum WithdrawalReason
 
     /// <summary>It is about to stop, or is stopping.</summary>
     Stopping,
+
+    /// <summary>It has <c>CheckPrimary=</c>, and is not the primary. It may be healthy.</summary>
+    Standby,
 }
 
-/// <summary>What proxies must know about an instance with <c>Port=</c> that is not healthy, but may still have clients.</summary>
+/// <summary>What proxies must know about an instance with <c>Port=</c> that gets no new clients, but may still have some.</summary>
 /// <param name="Delay">The <c>AnnounceDelaySec=</c> of the running file, which the registry may no longer have.</param>
 public sealed record Withdrawal(string Endpoint, WithdrawalReason Reason, TimeSpan Delay)
 {

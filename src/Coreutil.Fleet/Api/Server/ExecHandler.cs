@@ -109,7 +109,7 @@ internal sealed class ExecHandler(
         try
         {
             using var unit = await ports.ConnectAsync(name, http.RequestAborted);
-            await ServeAsync(http, ExecChannel.ForwardProtocol, channel => RelayAsync(unit, channel, http.RequestAborted));
+            await ServeAsync(http, ExecChannel.ForwardProtocol, channel => RelayAsync(name, unit, channel, http.RequestAborted));
         }
         catch (IOException closed) when (!http.Response.HasStarted)
         {
@@ -129,11 +129,12 @@ internal sealed class ExecHandler(
         await connection.CopyToAsync(Stream.Null, http.RequestAborted).EndAsync();
     }
 
-    private async Task<(ExecMessage Kind, byte[] Content)> RelayAsync(Socket unit, ExecChannel channel, CancellationToken cancel)
+    private async Task<(ExecMessage Kind, byte[] Content)> RelayAsync(
+        string name, Socket unit, ExecChannel channel, CancellationToken cancel)
     {
         try
         {
-            await new PortRelay(unit, channel, time).RunAsync(cancel);
+            await Waiting.UntilFirstEndAsync([new PortRelay(unit, channel, time).RunAsync, stop => ports.GuardAsync(name, stop)], cancel);
             return (ExecMessage.Exit, [0]);
         }
         catch (Exception failure) when (failure is IOException or SocketException)

@@ -29,6 +29,8 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
 
     public Func<bool> IsStoreFull { get; init; } = () => false;
 
+    public EngineSettings Engine { get; init; } = new();
+
     public async Task AnswerAsync(HttpContext http)
     {
         http.Response.Headers.Server = $"fleetd/{FleetVersion.Current}";
@@ -154,7 +156,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
-            ["x-apps" or "x-admission" or "x-alerts"] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
+            ["x-apps" or "x-admission" or "x-alerts" or "x-failover"] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
             ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]
                 words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
@@ -180,7 +182,13 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
     {
         string ticket = http.Request.Headers[Requester.TicketHeader].ToString();
         var requester = new Requester(http.Features.Get<Caller>()?.Name, ClientId.WhyInvalid(ticket) is null ? ticket : null);
-        return new(parts.Registry, ReadAsync, TimeProvider.System) { Files = parts.Uploads, Key = parts.Key, Requester = requester };
+        return new(parts.Registry, ReadAsync, TimeProvider.System)
+        {
+            Files = parts.Uploads,
+            Key = parts.Key,
+            Requester = requester,
+            Engine = Engine,
+        };
     }
 
     private Task<RegistrySnapshot> ReadAsync(CancellationToken cancel) => Task.FromResult(parts.Registry.Snapshot);

@@ -46,6 +46,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("POST", ["x-admission"]) => await WithBodyAsync(http, json.AdmissionRequest, operations.JudgeAsync),
                 ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
                 ("GET", ["x-changes"]) => await operations.ListChangesAsync(cancel),
+                ("GET", ["x-failover"]) => await operations.ForecastAsync(query["machineID"].FirstOrDefault(), cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),
                 ("POST", ["x-moves"]) =>
                     await WithBodyAsync(http, json.RebalanceRequest, Recorded().RebalanceAsync, new(StopLimits.Default, [])),

@@ -210,6 +210,7 @@ internal sealed class RecordedOperations(
             StepAction.Create => ("submit", null),
             StepAction.Launch => ("start", null),
             StepAction.Destroy => ("destroy", null),
+            StepAction.Reboot => ("reboot", step.Machine),
             StepAction.Move => ("rebalance", step.From),
             StepAction.Stop => ("restart", step.Machine ?? registry.Snapshot.Jobs.GetValueOrDefault(step.Unit)?.TargetMachine),
             _ => (null, null),

@@ -146,7 +146,7 @@ internal sealed class ScriptedFleet : IDisposable
     public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default)
     {
         var screen = new Screen();
-        var api = new RegistryApi(Store, Paths, _time, ReadAsync) { Key = SimulatedMachine.ClusterKey };
+        var api = new RegistryApi(Store, Paths, _time, ReadAsync, _machines[0].Etcd) { Key = SimulatedMachine.ClusterKey };
         var parsed = FleetctlApplet.CreateCommand(new(screen.Context with { Time = _time }) { Api = api }).Parse(line);
         var exit = Task.FromResult(0);
         Do(() => exit = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, cancel));

@@ -38,6 +38,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>A unit fails its check while its text contains this.</summary>
     public string? Sick { get; set; }
 
+    /// <summary>The units of this host pass a check with the path <c>/primary</c>.</summary>
+    public bool IsPrimary { get; set; }
+
     /// <summary>Called before a unit stops because fleetd has asked for its stop, or for that of a unit that it stops with.</summary>
     public Action<SimulatedUnit>? OnRequestedStop { get; set; }
 
@@ -80,6 +83,11 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>Answers a <c>Check=</c> with its failure or null. The port and the path select the unit.</summary>
     public string? Check(Uri url)
     {
+        if (url.AbsolutePath == "/primary")
+        {
+            return IsPrimary ? null : "status 503";
+        }
+
         SimulatedUnit[] listening = [.. Units.Where(unit => unit.Phase == UnitPhase.Running && IsSamePlace(unit.Service.Check, url))];
         if (listening.Length == 0)
         {

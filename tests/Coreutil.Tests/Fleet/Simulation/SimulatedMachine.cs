@@ -4,6 +4,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Fleet.Registry;
@@ -74,6 +75,14 @@ internal sealed class SimulatedMachine
 
     public bool HasRestic { get; set; } = true;
 
+    /// <summary>What the next fleetd does for a reboot. Null: it cannot reboot.</summary>
+    public Func<CancellationToken, Task>? Reboot { get; set; }
+
+    public bool NeedsReboot { get; set; }
+
+    /// <summary>The members of etcd, as the next fleetd sees them.</summary>
+    public EtcdSurvey? Etcd { get; set; }
+
     public SimulatedDownloads Downloads { get; }
 
     /// <summary>The values of the secrets that the machine has in plain files.</summary>
@@ -142,6 +151,9 @@ internal sealed class SimulatedMachine
             new(keys, Host, new(new("unix:///nowhere/docker.sock"), _clock, _log), _clock, _log)
             {
                 Boot = boot,
+                Reboot = Reboot,
+                NeedsReboot = () => NeedsReboot,
+                Etcd = Etcd,
                 Random = _random,
                 Check = Host.Check,
                 SecretKeys = Key is null ? null : new(Key),

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -62,6 +63,8 @@ internal sealed class ScriptedOperations : IOperationsApi
 
     public Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) =>
         throw new NotSupportedException();
+
+    public Task<MachineLoss[]> ForecastAsync(string? machineId, CancellationToken cancel) => throw new NotSupportedException();
 
     public Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel) => throw new NotSupportedException();
 

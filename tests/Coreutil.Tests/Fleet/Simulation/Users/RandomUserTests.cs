@@ -33,6 +33,8 @@ public sealed class RandomUserTests(ITestOutputHelper output)
         ["ssh"] = "runs a program, and changes no unit",
         ["fd-forward"] = "only carries the requests of other commands",
         ["import"] = "writes only local files",
+        ["reboot"] = "needs hosts that come back by themselves, which RebootTests has",
+        ["CheckPrimary="] = "needs a program that promotes its standbys, which ReplicatedFleet has",
         ["CredentialVersion="] = "fleet writes it",
         ["Fetch="] = "needs a server or members with files, which RetriesWorld and UploadsWorld have",
         ["ImageLogin="] = "needs an image registry",

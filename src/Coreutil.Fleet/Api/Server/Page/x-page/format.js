@@ -2,7 +2,7 @@
 const tones = {
   bad: ['failed', 'halted', 'lost', 'restored', 'unknown'],
   busy: ['away', 'drained', 'inactive', 'pending', 'restarting', 'restoring', 'skipped', 'starting', 'stopping', 'unready'],
-  good: ['done', 'running', 'succeeded', 'up'],
+  good: ['done', 'running', 'standby', 'succeeded', 'up'],
 };
 const toneByState = new Map(Object.entries(tones).flatMap(([tone, states]) => states.map(state => [state, tone])));
 const clock = new Intl.DateTimeFormat('en', {

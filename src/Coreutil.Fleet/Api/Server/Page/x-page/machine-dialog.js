@@ -3,13 +3,14 @@ import { paced, path, send } from './api.js';
 import { cluster, findMachine, machineName, withNames } from './cluster.js';
 import { $, offer, write, writeList } from './dom.js';
 import { describeEffect, describeProgress, findHalt, listPlan, readPlan, readStatus } from './drain.js';
+import { listOutages } from './failover.js';
 import { count, stateCell, time } from './format.js';
 import { ask } from './question.js';
 import { setFilter } from './table.js';
 
 const dialog = $('machine');
 
-// The machine's ID, and the last plan and status of its drain. Null while the dialog is closed.
+// The machine's ID, its outages, and the last plan and status of its drain. Null while the dialog is closed.
 let opened = null;
 
 function drawDrain(view, machine) {
@@ -28,6 +29,8 @@ function drawDrain(view, machine) {
 function draw(view) {
   const machine = findMachine(view.id);
   drawDrain(view, machine);
+  $('outages-title').hidden = view.outages.length === 0;
+  writeList($('outages'), view.outages);
   if (!machine) return write($('machine-state'), 'has left the cluster', 'state');
   const lastSeen = machine.lastSeen ? `, last seen ${time(machine.lastSeen)}` : '';
   const running = `${machine.running} of ${count(machine.wanted, 'unit')} running`;
@@ -40,7 +43,8 @@ async function updatePlan(view) {
   try {
     const plan = await readPlan(view.id);
     const status = plan.drained.includes(view.id) ? await readStatus(view.id) : null;
-    Object.assign(view, { plan, status });
+    const outages = ['up', 'drained'].includes(findMachine(view.id)?.state) ? await listOutages(view.id) : [];
+    Object.assign(view, { plan, status, outages });
     if (view === opened) draw(view);
   } catch (failure) {
     if (view === opened) write($('drain-progress'), `The drain cannot be read: ${failure.message}`, 'bad');
@@ -56,7 +60,7 @@ export function drawOpenMachine() {
 }
 
 export function openMachine(id) {
-  opened = { id, plan: null, status: null };
+  opened = { id, plan: null, status: null, outages: [] };
   write($('machine-title'), machineName(id));
   write($('machine-id'), id);
   write($('machine-refusal'), '');
@@ -70,7 +74,7 @@ async function drain(view) {
   const question = {
     title: `Drain ${machineName(view.id)}?`,
     text: `${describeEffect(plan)} The machine takes no units until you undrain it. Global units keep running.`,
-    lines: listPlan(plan),
+    lines: [...listPlan(plan), ...(plan.warnings ?? []).map(withNames)],
     verb: 'Drain',
   };
   if (view === opened && await ask(question)) await send('POST', 'x-operations', { kind: 'Drain', machines: [view.id] });

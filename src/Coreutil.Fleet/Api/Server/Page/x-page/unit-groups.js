@@ -11,7 +11,7 @@ function troubleGroup(units) {
 
 function appGroup(app, all) {
   const wanted = all.filter(unit => unit.wanted);
-  const running = `${number(wanted.filter(unit => unit.state === 'running').length)} of ${number(wanted.length)} running`;
+  const running = `${number(wanted.filter(unit => toneOf(unit.state) === 'good').length)} of ${number(wanted.length)} running`;
   const troubled = all.filter(isInTrouble).length;
   return {
     app,

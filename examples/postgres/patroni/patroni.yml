@@ -1,0 +1,46 @@
+# Names, addresses and passwords come from the variables of db@.service and of its script.
+etcd:
+  # Each member serves only its own machine, so Patroni must not look for the others.
+  use_proxies: true
+
+# Patroni reads this section only for a new database. Change a running one with 'patronictl edit-config'.
+bootstrap:
+  dcs:
+    # A standby replaces a lost primary after ttl seconds, which must be at least loop_wait + 2 * retry_timeout.
+    ttl: 20
+    loop_wait: 2
+    retry_timeout: 9
+    # PostgreSQL acknowledges a commit only when a standby has it, and only that standby may take over.
+    synchronous_mode: true
+    synchronous_mode_strict: true
+    # Without etcd, the primary goes on while it reaches all standbys.
+    failsafe_mode: true
+    postgresql:
+      use_pg_rewind: true
+      parameters:
+        # A machine that returns needs the log that was written without it.
+        wal_keep_size: 1GB
+  initdb: [encoding: UTF8, locale: C.UTF-8, data-checksums]
+
+postgresql:
+  use_unix_socket: true
+  basebackup: [checkpoint: fast]
+  remove_data_directory_on_rewind_failure: true
+  pg_hba:
+    # Only the unit's user can enter the directory of the socket.
+    - local all postgres trust
+    - host all all all scram-sha-256
+    - host replication replicator all scram-sha-256
+  parameters:
+    unix_socket_directories: RUNTIME_DIRECTORY
+    # Commits wait this long for a synchronous standby that has died.
+    wal_sender_timeout: 10s
+    wal_receiver_timeout: 10s
+    wal_retrieve_retry_interval: 1s
+    # A standby that hangs must not fill the primary's disk.
+    max_slot_wal_keep_size: 4GB
+    # The clients of a dead machine would otherwise keep their locks for two hours.
+    tcp_keepalives_idle: 10
+    tcp_keepalives_interval: 2
+    tcp_keepalives_count: 5
+    tcp_user_timeout: 60s

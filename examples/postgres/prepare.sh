@@ -1,0 +1,77 @@
+#!/bin/bash
+# prepare.sh APP…: gives the Patroni of each application keys in etcd that nothing else can change. Run it as root on each member, one
+# after the other. A repeated run changes nothing.
+set -euo pipefail
+socket=unix:///run/etcd-root/etcd.sock
+
+fail() { echo "prepare.sh: $*" >&2; exit 1; }
+as_root() { etcdctl --endpoints "$socket" "$@"; }
+new_password() { od -An -N24 -tx1 /dev/urandom | tr -d ' \n'; }
+has_line() { grep -xF -- "$1" >/dev/null; }
+
+# Each member checks the writes that it receives, so each one needs the setting. A member that joins later inherits it.
+protect_prefix() {
+  local process keys setting
+  process=$(systemctl show --property MainPID --value etcd)
+  keys=$(tr '\0' '\n' <"/proc/$process/environ" | sed -n 's/^ETCD_PROTECTED_KEYS=//p')
+  if [[ ,$keys, != *,/patroni,* ]]; then
+    setting=ETCD_PROTECTED_KEYS=${keys:+$keys,}/patroni
+    grep -qsxF "$setting" /etc/default/etcd || printf '\n%s\n' "$setting" >>/etc/default/etcd
+    coreutil setup >/dev/null
+  fi
+  echo "This member protects /patroni."
+}
+
+# grant ROLE PATTERN
+grant() {
+  as_root role list | has_line "$1" || as_root role add "$1"
+  as_root role get "$1" | sed '/^KV Write:/,$d' | has_line $'\t'"$2" || as_root role grant "$1" --path "$2" --read
+  as_root role get "$1" | sed '1,/^KV Write:/d' | has_line $'\t'"$2" || as_root role grant "$1" --path "$2" --write
+}
+
+# Clients without a login keep all unprotected keys. Nobody needs the password of root, who has the socket.
+enable_users() {
+  local state
+  state=$(curl -sSf --unix-socket "${socket#unix://}" http://localhost/v2/auth/enable)
+  [[ $state != *true* ]] || return 0
+  as_root user list | has_line root || ETCDCTL_NEW_PASSWORD=$(new_password) as_root user add root
+  grant guest '/*'
+
+  # etcdctl takes only paths, but a key of the v3 API need not begin with a slash.
+  as_root role get guest | has_line $'\t*' || curl -sSf --unix-socket "${socket#unix://}" -X PUT http://localhost/v2/auth/roles/guest \
+    -d '{"role": "guest", "grant": {"kv": {"read": ["*"], "write": ["*"]}}}'
+  as_root auth enable 2>&1 | sed '/rights of the role guest/d; /Authentication Enabled/d' >&2
+}
+
+# The secret comes last, so an interrupted run begins again with a new password.
+add_login() {
+  local name=$1-patroni secrets password verb=add
+  secrets=$(fleetctl secret list --no-legend | awk '{ print $1 }')
+  if has_line "$name" <<<"$secrets"; then
+    as_root user list | has_line "$name" || fail "etcd lacks the user of the secret $name: add it again, or remove the secret"
+    return
+  fi
+  password=$(new_password)
+  ! as_root user list | has_line "$name" || verb=passwd
+  ETCDCTL_NEW_PASSWORD=$password as_root user "$verb" "$name"
+  grant "$name" "/patroni/$1/*"
+  as_root user get "$name" | has_line "Roles:  $name" || as_root user grant "$name" --roles "$name"
+  printf '%s\n' "PATRONI_ETCD_USERNAME=$name" "PATRONI_ETCD_PASSWORD=$password" \
+    PATRONI_RESTAPI_USERNAME=patroni "PATRONI_RESTAPI_PASSWORD=$(new_password)" \
+    PATRONI_SUPERUSER_USERNAME=postgres "PATRONI_SUPERUSER_PASSWORD=$(new_password)" \
+    PATRONI_REPLICATION_USERNAME=replicator "PATRONI_REPLICATION_PASSWORD=$(new_password)" | fleetctl secret set "$name"
+}
+
+[ $# -gt 0 ] || fail "name the application, as in: prepare.sh pg"
+for app in "$@"; do
+  [[ $app =~ ^[a-z][a-z0-9-]{0,24}$ ]] || fail "'$app' needs up to 25 small letters, digits and dashes, with a letter first"
+done
+if [ "$(id -u)" != 0 ] || [ ! -S "${socket#unix://}" ]; then
+  fail "run this as root on a member of 'coreutil setup' whose etcd runs"
+fi
+protect_prefix
+enable_users >/dev/null
+for app in "$@"; do
+  add_login "$app" >/dev/null
+  echo "Only the secret $app-patroni may change /patroni/$app."
+done

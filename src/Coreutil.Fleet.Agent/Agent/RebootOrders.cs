@@ -1,0 +1,50 @@
+using Coreutil.Fleet.Registry;
+using Microsoft.Extensions.Logging;
+
+namespace Coreutil.Fleet.Agent;
+
+/// <summary>Reboots this machine when its assignment names the present boot, and notices when its packages ask for a reboot.</summary>
+public sealed partial class RebootOrders(
+    AssignmentWatch watch, string instance, Func<CancellationToken, Task> reboot, TimeProvider time, ILogger log)
+{
+    private static readonly TimeSpan _poll = TimeSpan.FromSeconds(2);
+
+    public required Func<bool> IsRequired { get; init; }
+
+    /// <param name="onChanged">Called when <see cref="IsRequired"/> has another answer.</param>
+    public async Task RunAsync(Action onChanged, CancellationToken cancel)
+    {
+        for (bool wasRequired = false, wasOrdered = false; ; await Task.Delay(_poll, time, cancel))
+        {
+            if (IsRequired() != wasRequired)
+            {
+                wasRequired = !wasRequired;
+                onChanged();
+            }
+
+            bool isOrdered = watch is { IsLive: true, Orders: Orders.Assigned orders } && orders.Assignment.Reboot == instance;
+            if (isOrdered && !wasOrdered)
+            {
+                await RebootAsync(cancel);
+            }
+
+            wasOrdered = isOrdered;
+        }
+    }
+
+    [LoggerMessage(211, LogLevel.Warning, "Rebooting this machine for 'fleetctl reboot'")]
+    private static partial void LogReboot(ILogger log);
+
+    private async Task RebootAsync(CancellationToken cancel)
+    {
+        try
+        {
+            LogReboot(log);
+            await reboot(cancel);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            log.TaskFailed("the reboot", failure.Message);
+        }
+    }
+}

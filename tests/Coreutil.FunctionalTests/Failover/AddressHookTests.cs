@@ -1,0 +1,48 @@
+using Coreutil.FunctionalTests.Backups;
+using static Coreutil.FunctionalTests.Failover.FailoverSite;
+
+namespace Coreutil.FunctionalTests.Failover;
+
+/// <summary>examples/address/hook with a mock of a provider.</summary>
+public sealed class AddressHookTests
+{
+    private const string DeployHook = "fleetctl deploy --strict --app address examples/address/hook";
+    private const string StartProvider = """
+        echo 'server { listen 8080; root /tmp; dav_methods PUT; if ($http_authorization != "Bearer right") { return 401; } }' \
+            >/etc/nginx/conf.d/provider.conf
+        systemctl restart nginx
+        """;
+
+    [Fact]
+    public async Task The_script_keeps_the_address_of_a_provider_on_a_ready_ingress()
+    {
+        SkipUnlessSoaking();
+        await using var site = await CreateAsync();
+        await site.FormClusterAsync();
+        await site.Outside.ShellAsync(StartProvider);
+        await SetTokenAsync("wrong");
+        await site.First.FailsAsync(DeployHook, "401");
+        await SetTokenAsync("right");
+        await site.First.TypeAsync(DeployHook);
+
+        int drained = await AwaitHolderAsync(except: 0);
+        await site.First.TypeAsync($"fleetctl drain n{drained}");
+        int dead = await AwaitHolderAsync(except: drained);
+        await site.First.TypeAsync($"fleetctl undrain n{drained}");
+        await site[dead].CrashAsync();
+        double begun = Now;
+        int last = await AwaitHolderAsync(except: dead);
+        Report($"the provider is told after {Now - begun:0.0} s");
+
+        // The address stays without a quorum.
+        await site.SetCableAsync(site.Members.Except([dead, last]).Single(), isPlugged: false);
+        await Task.Delay(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        Assert.Equal(last, await AwaitHolderAsync(except: 0));
+        await site.Outside.ShellAsync($"curl -sf 10.0.0.{last}/.well-known/fleet/ready");
+
+        Task SetTokenAsync(string token) => site.First.TypeAsync(
+            $"printf '%s\\n' PROVIDER_URL=http://10.0.0.8:8080/holder PROVIDER_TOKEN={token} | fleetctl secret set address-provider");
+
+        async Task<int> AwaitHolderAsync(int except) => (await site.Outside.UntilAsync($"grep -o 'n[^{except}]' /tmp/holder"))[1] - '0';
+    }
+}

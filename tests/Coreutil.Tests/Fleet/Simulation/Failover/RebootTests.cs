@@ -1,0 +1,242 @@
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+
+namespace Coreutil.Tests.Fleet.Simulation.Failover;
+
+public sealed class RebootTests : IDisposable
+{
+    private readonly ReplicatedFleet _site = new();
+
+    private ScriptedFleet Fleet => _site.Fleet;
+
+    private Operation Reboot => Fleet.Registry.LastReboot!;
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("Conflicts=web@*")]
+    public void All_machines_reboot_in_turn_with_the_primary_last_and_the_instances_end_spread(string demands)
+    {
+        Fleet.Start(ScriptedFleet.Text("web", demands), "web@1", "web@2", "web@3");
+        Assert.Equal("Would reboot m2\nWould reboot m3\nWould reboot m1\n", Fleet.Type("reboot --all --dry-run"));
+
+        Assert.Matches("(?s)^Rebooted m2\nm2 is healthy again\n.*The reboot is done", Fleet.Type("reboot --all"));
+
+        Assert.Equal(["m2", "m3", "m1"], _site.Reboots);
+        Assert.Equal(1, _site.Promotions);
+        Assert.Empty(_site.Down);
+        Assert.Empty(Fleet.Registry.Drains);
+        Assert.All(Fleet.Machines, machine => Assert.Equal(2, machine.Host.Running.Count()));
+        Assert.InRange(Fleet.FewestRunning, 4, 5);
+    }
+
+    [Fact]
+    public void A_machine_that_gets_the_primary_during_its_drain_goes_last()
+    {
+        Fleet.Type("reboot --all --no-block");
+        UntilStage("m2", RebootStage.Draining);
+        _site.Promote("m2");
+        Fleet.Until(() => !Reboot.IsOpen);
+
+        Assert.Equal((OperationPhase.Done, "m2", 1), (Reboot.Phase, _site.Reboots[2], _site.Promotions));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(20)]
+    public void Each_machine_reboots_once_although_the_engine_is_killed_after_each_write(int secondsDown)
+    {
+        Fleet.Start(ScriptedFleet.Text("web"), "web@1", "web@2", "web@3");
+        Fleet.Type("reboot --all --no-block");
+        for (HashSet<string> seen = []; Reboot.IsOpen;)
+        {
+            Fleet.Until(() => seen.Add($"{Reboot.Revision} {string.Concat(Fleet.Registry.Drains.Values.Select(one => one.Reboot?.Stage))}"));
+            if (Fleet.Machines.FirstOrDefault(machine => machine is { Fleetd.Lease.IsHeld: true, Host.IsHostStopping: false }) is { } leader)
+            {
+                Fleet.Do(leader.Kill);
+                Fleet.Pass(secondsDown);
+                Fleet.Do(leader.Start);
+            }
+        }
+
+        Assert.Null(Reboot.Reason);
+        Assert.Equal(["m2", "m3", "m1"], _site.Reboots);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_machine_that_stays_away_halts_every_reboot_and_alerts_until_it_is_back_or_forgotten(bool returns)
+    {
+        // The machine is a worker, so only the mark of its reboot tells that it is missed.
+        Fleet.Type("destroy db@1 db@2 db@3");
+        _site.Members.Clear();
+        _site.StaysAway = "m1";
+        Fails("reboot --all --timeout 1m", "m1 is not back (after 1m0s)");
+        Fleet.Pass(700);
+        Assert.Contains("FleetOperationHalted: m1 is not back from its reboot", _site.Faults);
+        Fails("undrain m1", "is being rebooted");
+        Fails("reboot --yes m2", "m1 is not back from its reboot");
+
+        _site.Down.Clear();
+        if (returns)
+        {
+            Fleet.Do(_site["m1"].Start);
+        }
+        else
+        {
+            Fleet.Type("forget-machine m1");
+        }
+
+        Fleet.Until(() => Fleet.Registry.Drains.IsEmpty);
+        Fleet.Type("reboot m2");
+        Assert.Equal(["m1", "m2"], _site.Reboots);
+    }
+
+    [Fact]
+    public void No_option_reboots_a_member_while_another_one_is_down_and_a_drain_warns()
+    {
+        _site.Down.Add("m3");
+        Fleet.Pass(5);
+
+        Fails("reboot --yes m2", "the member of etcd on m3 is not healthy");
+        const string Warning = "WARNING: etcd is down while m2 is off: it has no quorum, because the member of etcd on m3 is not healthy";
+        Assert.Contains(Warning, Fleet.Type("drain --dry-run m2"), StringComparison.Ordinal);
+        Assert.Contains(Warning, Fleet.Type("drain m2"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, "the member of etcd on m3 is not healthy")]
+    [InlineData(false, "db@3.service fails its check")]
+    public void A_failure_during_the_drain_keeps_the_order_back(bool isOfMember, string reason)
+    {
+        Fleet.Type("reboot --yes --no-block --timeout 1m m2");
+        UntilStage("m2", RebootStage.Draining);
+        _site.Down.UnionWith(isOfMember ? ["m3"] : []);
+        _site["m3"].Host.Sick = isOfMember ? null : "v1";
+        Fleet.Until(() => !Reboot.IsOpen && Fleet.Registry.Drains.IsEmpty);
+
+        Assert.Contains(reason, Reboot.Reason?.Text, StringComparison.Ordinal);
+        Assert.Empty(_site.Reboots);
+    }
+
+    [Fact]
+    public void Outages_are_named_beforehand_and_need_a_yes()
+    {
+        _site.Members.Remove("m3");
+        Fleet.StartOn("m3", ScriptedFleet.Text("v1", "Sticky=true\nPort=6379"), "cache");
+        Fleet.Start(ScriptedFleet.Text("v1", "Port=auto\nConnect=cache:16379\nRoute=http://shop.test"), "web@1", "web@2");
+
+        Fails("reboot m3", "WARNING: http://shop.test is down while m3 is off: it needs cache.service");
+        Fails("reboot m2", "it has no quorum, because 1 of 2 members would remain");
+        Assert.Null(Fleet.Registry.LastReboot);
+        Fleet.Type("reboot --yes m2 m3");
+        Assert.Equal(["m2", "m3"], _site.Reboots);
+    }
+
+    [Fact]
+    public void An_outage_that_nobody_has_accepted_holds_a_later_machine_back()
+    {
+        Fleet.Type("reboot --no-block --timeout 2m m2 m3");
+        Fleet.Start(ScriptedFleet.Text("v1", "MachineID=m3\nPort=6379"), "cache");
+        Fleet.Until(() => !Reboot.IsOpen);
+
+        Assert.Equal(["m2"], _site.Reboots);
+        Assert.Contains("Reboot: halted, with m3 to go: m3 may not reboot: cache.service", Fleet.Type("status"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Only_a_machine_that_asks_for_it_reboots_and_the_drain_of_a_user_stays()
+    {
+        Fleet.Type("drain m3");
+        _site["m3"].NeedsReboot = true;
+
+        Assert.Contains("Skipped m1: it has no /run/reboot-required", Fleet.Type("reboot --if-required --all"), StringComparison.Ordinal);
+        Fleet.Type("reboot --if-required --all");
+        Assert.Equal(["m3"], _site.Reboots);
+        Assert.Equal(["m3"], Fleet.Registry.Drained);
+    }
+
+    [Fact]
+    public void An_interrupted_command_is_continued_by_the_same_one()
+    {
+        using var interrupt = new CancellationTokenSource();
+        Fleet.Begin("reboot --all", interrupt.Token);
+        UntilStage("m3", RebootStage.Away);
+        Fleet.Do(interrupt.Cancel);
+
+        Fails("reboot --if-required --all", "another reboot is under way");
+        Fleet.Type("reboot --all");
+        Assert.Equal(["m2", "m3", "m1"], _site.Reboots);
+    }
+
+    [Theory]
+    [InlineData(RebootStage.Draining)]
+    [InlineData(RebootStage.Ordered)]
+    [InlineData(RebootStage.Away)]
+    public void An_abort_lets_no_further_machine_go_and_leaves_no_drain(RebootStage stage)
+    {
+        Fleet.Type("reboot --all --no-block");
+        UntilStage("m2", stage);
+        Fleet.Type("reboot --abort");
+        Fleet.Pass(2);
+        Assert.Equal(stage == RebootStage.Draining ? 0 : 1, Fleet.Fleetctl("reboot --dry-run m3").Exit);
+        Fleet.Pass(200);
+
+        Assert.Empty(Fleet.Registry.Drains);
+        Assert.Empty(_site.Reboots.Except(stage == RebootStage.Draining ? [] : ["m2"]));
+        Fails("reboot --abort", "no reboot is under way");
+    }
+
+    [Fact]
+    public void An_order_that_a_machine_has_not_followed_is_withdrawn()
+    {
+        _site.RefusesReboots = true;
+        Fails("reboot m2", "m2 has not shut down");
+        _site.RefusesReboots = false;
+        Fleet.Do(_site["m2"].Kill);
+        Fleet.Do(_site["m2"].Start);
+        Fleet.Pass(10);
+        Assert.Empty(_site.Reboots);
+
+        Fleet.Type("reboot m2");
+        Assert.Equal(["m2"], _site.Reboots);
+    }
+
+    [Theory]
+    [InlineData("deploy FILE")]
+    [InlineData("restart db@3")]
+    public void Another_operation_stops_no_second_instance_beside_a_reboot(string command)
+    {
+        Fleet.Type("reboot --all --no-block");
+        UntilStage("m2", RebootStage.Ordered);
+        Fleet.FewestServing = 3;
+        Fleet.Type(command.Replace("FILE", _site.File("v2"), StringComparison.Ordinal));
+        Fleet.Until(() => !Reboot.IsOpen);
+
+        Assert.Equal((OperationPhase.Done, 2), (Reboot.Phase, Fleet.FewestServing));
+    }
+
+    [Theory]
+    [InlineData(7, "m3 does not run fleet under systemd")]
+    [InlineData(6, "m3 has coreutil 0.5.0: upgrade it first")]
+    public void A_node_or_an_older_machine_is_refused(int revision, string reason)
+    {
+        (_site["m3"].Reboot, _site["m3"].Revision) = (null, revision);
+        Fleet.Do(_site["m3"].Kill);
+        Fleet.Do(_site["m3"].Start);
+        Fleet.Pass(5);
+
+        Fails("reboot --all", reason);
+    }
+
+    public void Dispose() => _site.Dispose();
+
+    private void UntilStage(string id, RebootStage stage) =>
+        Fleet.Until(() => Fleet.Registry.Drains.GetValueOrDefault(id)?.Reboot?.Stage == stage);
+
+    private void Fails(string command, string reason)
+    {
+        var (exit, text) = Fleet.Fleetctl(command);
+        Assert.True(exit == 1 && text.Contains(reason, StringComparison.Ordinal), $"{command}: {exit}\n{text}");
+    }
+}
