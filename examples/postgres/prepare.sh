@@ -1,6 +1,7 @@
 #!/bin/bash
 # prepare.sh APP…: gives the Patroni of each application keys in etcd that nothing else can change. Run it as root on each member, one
 # after the other. A repeated run changes nothing.
+# prepare.sh --rotate APP…: gives a running database new passwords. Run it on one member.
 set -euo pipefail
 socket=unix:///run/etcd-root/etcd.sock
 
@@ -43,25 +44,38 @@ enable_users() {
   as_root auth enable 2>&1 | sed '/rights of the role guest/d; /Authentication Enabled/d' >&2
 }
 
-# The secret comes last, so an interrupted run begins again with a new password.
+# Each login has a new user, so the old one works until all instances have the new secret. An interrupted run begins again.
 add_login() {
-  local name=$1-patroni secrets password verb=add
+  local name=$1-patroni secrets users user password superuser
   secrets=$(fleetctl secret list --no-legend | awk '{ print $1 }')
-  if has_line "$name" <<<"$secrets"; then
-    as_root user list | has_line "$name" || fail "etcd lacks the user of the secret $name: add it again, or remove the secret"
+  if has_line "$name" <<<"$secrets" && ! $rotates; then
+    as_root role list | has_line "$name" || fail "etcd lacks the role of the secret $name: remove the secret, or add --rotate"
     return
   fi
-  password=$(new_password)
-  ! as_root user list | has_line "$name" || verb=passwd
-  ETCDCTL_NEW_PASSWORD=$password as_root user "$verb" "$name"
+  users=$(as_root user list | sed -n "/^$name\.[0-9]*$/p")
+  user=$name.$(date +%s%N) password=$(new_password) superuser=$(new_password)
   grant "$name" "/patroni/$1/*"
-  as_root user get "$name" | has_line "Roles:  $name" || as_root user grant "$name" --roles "$name"
-  printf '%s\n' "PATRONI_ETCD_USERNAME=$name" "PATRONI_ETCD_PASSWORD=$password" \
+  ETCDCTL_NEW_PASSWORD=$password as_root user add "$user"
+  as_root user grant "$user" --roles "$name"
+  if $rotates; then
+    # This commit must not wait for a standby, because an earlier attempt may have locked those out.
+    fleetctl exec --app "$1" db psql --set ON_ERROR_STOP=on \
+      <<<"SET log_min_error_statement = panic; SET synchronous_commit = local; ALTER ROLE postgres PASSWORD '$superuser'"
+  fi
+  printf '%s\n' "PATRONI_ETCD_USERNAME=$user" "PATRONI_ETCD_PASSWORD=$password" \
     PATRONI_RESTAPI_USERNAME=patroni "PATRONI_RESTAPI_PASSWORD=$(new_password)" \
-    PATRONI_SUPERUSER_USERNAME=postgres "PATRONI_SUPERUSER_PASSWORD=$(new_password)" \
-    PATRONI_REPLICATION_USERNAME=replicator "PATRONI_REPLICATION_PASSWORD=$(new_password)" | fleetctl secret set "$name"
+    PATRONI_SUPERUSER_USERNAME=postgres "PATRONI_SUPERUSER_PASSWORD=$superuser" | fleetctl secret set "$name" ||
+    fail "the secret $name lacks the new passwords, which the standbys need: remove the cause, and repeat this command"
+  for user in $users; do
+    as_root user remove "$user"
+  done
 }
 
+rotates=false
+if [ "${1:-}" = --rotate ]; then
+  rotates=true
+  shift
+fi
 [ $# -gt 0 ] || fail "name the application, as in: prepare.sh pg"
 for app in "$@"; do
   [[ $app =~ ^[a-z][a-z0-9-]{0,24}$ ]] || fail "'$app' needs up to 25 small letters, digits and dashes, with a letter first"

@@ -30,7 +30,7 @@ postgresql:
     # Only the unit's user can enter the directory of the socket.
     - local all postgres trust
     - host all all all scram-sha-256
-    - host replication replicator all scram-sha-256
+    - host replication postgres all scram-sha-256
   parameters:
     unix_socket_directories: RUNTIME_DIRECTORY
     # Commits wait this long for a synchronous standby that has died.

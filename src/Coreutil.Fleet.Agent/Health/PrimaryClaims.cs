@@ -6,18 +6,10 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Health;
 
-/// <param name="Claim">See <see cref="PublishedState.PrimaryClaim"/>.</param>
-/// <param name="IsPrimary">It has a claim, and no other instance has a later one.</param>
-public sealed record ReplicaRole(long? Claim, bool IsPrimary);
-
-/// <summary>
-/// Asks the <c>CheckPrimary=</c> of this machine's units. An instance makes one claim when it begins to pass, and keeps it until it says
-/// no, also through a timeout or a restart of fleetd. So a former primary that has missed its demotion never overtakes its successor.
-/// </summary>
+/// <summary>Asks the <c>CheckPrimary=</c> of this machine's units, and compares their claims with those in the registry.</summary>
 public sealed class PrimaryClaims(HttpChecks checks, IRegistry registry, TimeProvider time)
 {
-    private readonly ConcurrentDictionary<string, Candidate> _candidates = new(StringComparer.Ordinal);
-    private readonly Lock _lock = new();
+    private readonly ConcurrentDictionary<string, PrimaryCandidate> _candidates = new(StringComparer.Ordinal);
     private volatile TaskCompletionSource _changed = Waiting.NewSignal();
 
     /// <summary>Completes when an instance next changes its answer.</summary>
@@ -32,16 +24,17 @@ public sealed class PrimaryClaims(HttpChecks checks, IRegistry registry, TimePro
             checks.Follow(NameOfCheck(state.UnitName), target, result => Add(candidate, result));
         }
 
-        bool isLive = await registry.WaitUntilLiveAsync(TimeSpan.Zero, cancel);
-        lock (_lock)
+        if (!await registry.WaitUntilLiveAsync(TimeSpan.Zero, cancel))
         {
-            if (isLive && candidate.HasResult)
-            {
-                candidate.Role = Judge(candidate, state, new(registry.Snapshot));
-            }
-
             return candidate.Role;
         }
+
+        var table = new RoutingTable(registry.Snapshot);
+        var isOwn = table.FindClaims(table.InstancesOf(Instance.ServiceOf(state.UnitName)))
+            .ToLookup(one => (one.UnitName, one.MachineId) == (state.UnitName, state.MachineId));
+        var published = isOwn[true].FirstOrDefault(one => (one.UnitHash, one.State.Restarts) == (state.UnitHash, state.State.Restarts));
+        long rival = isOwn[false].FirstOrDefault()?.PrimaryClaim ?? 0;
+        return candidate.Judge(published?.PrimaryClaim, rival, time.GetUtcNow().ToUnixTimeMilliseconds());
     }
 
     public bool IsStandby(string unit) => _candidates.TryGetValue(unit, out var candidate) && candidate.Role?.IsPrimary != true;
@@ -56,55 +49,11 @@ public sealed class PrimaryClaims(HttpChecks checks, IRegistry registry, TimePro
 
     private static string NameOfCheck(string unit) => $"{unit} as primary";
 
-    private ReplicaRole Judge(Candidate candidate, PublishedState own, RoutingTable table)
+    private void Add(PrimaryCandidate candidate, CheckResult result)
     {
-        var isOwn = table.FindClaims(table.InstancesOf(Instance.ServiceOf(own.UnitName)))
-            .ToLookup(state => (state.UnitName, state.MachineId) == (own.UnitName, own.MachineId));
-        var inherited = isOwn[true].FirstOrDefault(state => (state.UnitHash, state.State.Restarts) == (own.UnitHash, own.State.Restarts));
-        long rival = isOwn[false].FirstOrDefault()?.PrimaryClaim ?? 0;
-        long? claim = candidate.Role is null ? inherited?.PrimaryClaim : candidate.Role.Claim;
-        if (claim is null && candidate.Passes)
+        if (candidate.Add(result))
         {
-            // The rival outranks a slow clock. The clock outranks a claim that the registry has dropped with its lost machine.
-            claim = Math.Max(rival + 1, time.GetUtcNow().ToUnixTimeMilliseconds());
+            Interlocked.Exchange(ref _changed, Waiting.NewSignal()).SetResult();
         }
-
-        return new(claim, IsPrimary: claim >= rival);
-    }
-
-    private void Add(Candidate candidate, CheckResult result)
-    {
-        lock (_lock)
-        {
-            bool passedBefore = candidate.Passes;
-            candidate.HasResult = true;
-            if (result.Outcome == CheckOutcome.TimedOut)
-            {
-                return;
-            }
-
-            // Many standbys redirect to their primary.
-            candidate.Passes = result is { Outcome: CheckOutcome.Passed, IsRedirect: false };
-            if (!candidate.Passes)
-            {
-                candidate.Role = new(Claim: null, IsPrimary: false);
-            }
-
-            if (candidate.Passes != passedBefore)
-            {
-                Interlocked.Exchange(ref _changed, Waiting.NewSignal()).SetResult();
-            }
-        }
-    }
-
-    private sealed class Candidate(CheckTarget target)
-    {
-        public CheckTarget Target => target;
-
-        public bool HasResult { get; set; }
-
-        public bool Passes { get; set; }
-
-        public ReplicaRole? Role { get; set; }
     }
 }

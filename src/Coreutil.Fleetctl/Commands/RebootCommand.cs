@@ -103,7 +103,8 @@ internal sealed class RebootCommand(FleetctlSession session)
         var end = await follower.FollowAsync(limit => api.Operations.ReadAsync(id, limit), cancel);
         if (end.Reason is { } reason)
         {
-            throw new FleetApiException(reason.Text) { Advice = "No further machine reboots. Remove the cause, then reboot the others." };
+            string place = reason.Code == ReasonCode.NotStopped ? "'journalctl -u fleet' on that machine" : "'fleetctl status'";
+            throw new FleetApiException(reason.Text) { Advice = $"No further machine reboots. See {place}, then reboot the others." };
         }
 
         await Context.Out.WriteLineAsync("The reboot is done.");

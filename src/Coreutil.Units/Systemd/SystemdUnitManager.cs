@@ -234,7 +234,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
 
     public static async Task RebootAsync(CancellationToken cancel)
     {
-        if (await HostCommand.RunAsync("systemctl", ["reboot"], cancel) is { ExitCode: not 0 } refusal)
+        // The shutdown may end systemctl with a signal before that has answered.
+        if (await HostCommand.RunAsync("systemctl", ["reboot"], cancel) is { ExitCode: > 0 and < 128 } refusal)
         {
             throw new SystemdException($"systemctl reboot ended with {refusal.ExitCode}: {refusal.Text.Trim()}");
         }

@@ -4,7 +4,7 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Documents;
 
-/// <summary>A shell of a user on a host. It keeps its directory and variables between commands, and ends with the host.</summary>
+/// <summary>A shell of a user on a host. It keeps its directory and variables between commands.</summary>
 internal sealed class LoginShell : IDisposable
 {
     /// <summary>A NUL ends each command. The shell answers with the output, and then with the exit code between two NULs.</summary>
@@ -50,5 +50,10 @@ internal sealed class LoginShell : IDisposable
     /// <summary>Presses Ctrl-C. The shell is the only child of nsenter, and leads its process group.</summary>
     public Task InterruptAsync() => Published.ShellAsync(string.Create(CultureInfo.InvariantCulture, $"kill -INT -- -$(pgrep -P {_process.Id})"));
 
-    public void Dispose() => _process.Dispose();
+    /// <summary>Ends the shell, which would hold up a shutdown, because nsenter stops itself when its child is stopped.</summary>
+    public void Dispose()
+    {
+        _process.StandardInput.BaseStream.Dispose();
+        _process.Dispose();
+    }
 }

@@ -29,7 +29,7 @@ public sealed class AddressHookTests
         await site.First.TypeAsync($"fleetctl drain n{drained}");
         int dead = await AwaitHolderAsync(except: drained);
         await site.First.TypeAsync($"fleetctl undrain n{drained}");
-        await site[dead].CrashAsync();
+        await site.CutPowerAsync(dead);
         double begun = Now;
         int last = await AwaitHolderAsync(except: dead);
         Report($"the provider is told after {Now - begun:0.0} s");

@@ -36,7 +36,8 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
         TestContext.Current.TestOutputHelper!.WriteLine($"measured: {FormattableString.Invariant(line)}");
 
     public static void SkipUnlessSoaking(string target = "failover") =>
-        Assert.SkipWhen(Environment.GetEnvironmentVariable("COREUTIL_SOAK") is null, $"./build.sh soak --target {target} runs this test");
+        Assert.SkipWhen(
+            Environment.GetEnvironmentVariable("COREUTIL_SOAK") is null, $"./build.sh soak --target {target} runs this test");
 
     public static async Task<FailoverSite> CreateAsync() =>
         new(await HostNetwork.StartAsync(root: $"{CacheDirectory.Of("bookworm-failover")}:{NspawnHost.Root}"));
@@ -104,7 +105,8 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
                 [ $(fleetctl exec --app pg db psql -At -c 'SELECT state FROM pg_stat_replication' | grep -c streaming) = 2 ] &&
                 etcdctl get /patroni/pg/pg/sync | grep '"sync_standby":"db'
             """;
-        await First.TypeAsync($"until ({IsWhole}) &>/tmp/seen; do [ $SECONDS -lt 180 ] || {{ cat /tmp/seen; exit 1; }}; sleep 1; done");
+        const string Wait = $"until ({IsWhole}) &>/tmp/seen; do [ $SECONDS -lt 180 ] || {{ cat /tmp/seen; exit 1; }}; sleep 1; done";
+        (await First.RunAsync(Wait, TimeSpan.FromMinutes(4))).Of("the wait for a whole site");
         await AwaitRowAsync();
     }
 
@@ -142,11 +144,19 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
     public Task<string> SetCableAsync(int number, bool isPlugged) =>
         network.ShellAsync($"ip link set vb-{this[number].Name} {(isPlugged ? "up" : "down")}");
 
+    /// <summary>The cable goes first, because the kernel would otherwise tell the peers of the killed programs.</summary>
+    public async Task CutPowerAsync(int number)
+    {
+        await SetCableAsync(number, isPlugged: false);
+        await this[number].CrashAsync();
+    }
+
     /// <summary>Waits for the next row, and returns the longest time without one since a moment.</summary>
     public async Task<double> MeasurePauseAsync(double since)
     {
         await AwaitRowAsync();
-        double[] times = [since, .. ReadRows().Select(row => double.Parse(row[0], CultureInfo.InvariantCulture)).Where(time => time > since)];
+        var all = ReadRows().Select(row => double.Parse(row[0], CultureInfo.InvariantCulture));
+        double[] times = [since, .. all.Where(time => time > since)];
         return times.Zip(times.Skip(1), (earlier, later) => later - earlier).Max();
     }
 

@@ -22,7 +22,7 @@ public sealed class FailoverTests
 
         int primary = await site.FindAsync("primary");
         Assert.Equal("Promotion", $"{(await site.ForecastAsync(primary))?["recovery"]}");
-        await site[primary].CrashAsync();
+        await site.CutPowerAsync(primary);
         Report($"power cut of the primary: {await site.MeasurePauseAsync(Now):0.0} s");
         await site[primary].RestartAsync();
         await site.SettleAsync();
@@ -46,6 +46,7 @@ public sealed class FailoverTests
             """);
         await site.First.UntilAsync("grep again /run/greeting");
 
+        await RestoreRelatedTableAsync(site);
         await DeployStagingAsync(site);
         await ReplaceAsync(site);
         await site.AssertNoRowIsLostAsync();
@@ -64,6 +65,28 @@ public sealed class FailoverTests
             echo -n first | fleetctl secret set pg-password
             """);
         await site.First.FailsAsync($"{Deploy} --app pg", "run prepare.sh here");
+        await site.First.TypeAsync("fleetctl destroy --app pg; fleetctl secret rm pg-password");
+    }
+
+    private static async Task RestoreRelatedTableAsync(FailoverSite site)
+    {
+        const string Restore = "fleetctl run --app pg --set DB_PORT=5433 examples/postgres-restore/restore.service --set TABLE=";
+        await site.SqlAsync("""
+            CREATE TABLE days (id int PRIMARY KEY) PARTITION BY RANGE (id);
+            CREATE TABLE early PARTITION OF days FOR VALUES FROM (0) TO (9);
+            CREATE TABLE visits (day int REFERENCES days);
+            CREATE VIEW total AS SELECT count(*) FROM days;
+            INSERT INTO days VALUES (1), (2);
+            INSERT INTO visits VALUES (1)
+            """);
+        await site.First.TypeAsync("fleetctl run --app pg dump");
+        await site.First.FailsAsync($"{Restore}days", "already exists");
+        await site.SqlAsync("DROP TABLE days CASCADE; INSERT INTO visits VALUES (3)");
+        await site.First.FailsAsync($"{Restore}typo", "does not exist");
+
+        Assert.Contains("holds only for new rows", await site.First.TypeAsync($"{Restore}days"), StringComparison.Ordinal);
+        Assert.Equal("2\n1\n3", await site.SqlAsync("TABLE total; TABLE visits"));
+        await site.First.FailsAsync("fleetctl exec --app pg db psql app -c 'INSERT INTO visits VALUES (4)'", "violates foreign key");
     }
 
     private static async Task DeployStagingAsync(FailoverSite site)
@@ -90,8 +113,8 @@ public sealed class FailoverTests
     {
         const string Units = "fleetctl list-units --no-legend --fields unit,machine";
         int dead = (await site.First.ShellAsync($"{Units} | grep pg-dump.service")).Trim()[^1] - '0';
-        string instance = (await site.First.ShellAsync($"{Units} | grep 10.0.0.{dead} | grep -o 'db@.'")).Trim();
-        await site[dead].CrashAsync();
+        string instance = (await site.First.ShellAsync($"{Units} | grep 10.0.0.{dead} | grep -o 'pg-db@.'")).Trim();
+        await site.CutPowerAsync(dead);
         site.Members.Remove(dead);
         await site.AwaitRowAsync();
         await site.First.UntilAsync("fleetctl status | grep '1 lost'");
@@ -100,13 +123,16 @@ public sealed class FailoverTests
         var spare = await site.BootAsync(4);
         await spare.TypeAsync($"{(await SetupTests.InviteAsync(site.First, 1))[0]} --ingress");
         site.Members.Add(4);
-        await site.First.TypeAsync($"fleetctl data use --empty --app pg {instance}; fleetctl data restore --app pg dump");
+        await site.First.TypeAsync($"fleetctl data use --empty --app pg {instance}");
+        await site.First.TypeAsync("fleetctl data restore --app pg dump");
+        await site.SettleAsync();
+        await site.First.TypeAsync("examples/postgres/prepare.sh --rotate pg; echo -n second | fleetctl secret set pg-password");
         await site.SettleAsync();
         await site.First.TypeAsync("fleetctl run --app pg dump && fleetctl data backup --app pg dump");
 
         // Commits now need the new machine.
         int other = site.Members[1];
-        await site[other].CrashAsync();
+        await site.CutPowerAsync(other);
         await site.AwaitRowAsync();
     }
 }

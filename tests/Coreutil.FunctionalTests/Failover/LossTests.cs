@@ -29,6 +29,12 @@ public sealed class LossTests
         await site.DeployAsync();
         await Task.WhenAll(site.Members.Select(number => site[number].ShellAsync(StartHaproxy)));
 
+        // Each machine must have the port of Connect=, wherever the web instances are.
+        await site.First.ShellAsync("""
+            printf '%s\n' '[Service]' 'ExecStart=/bin/sleep infinity' '[X-Fleet]' Global=true Connect=pg-db:15433 >/root/probe.service
+            fleetctl start /root/probe.service
+            """);
+
         List<Round> results = [];
         for (int round = 0; round < rounds; round++)
         {
@@ -51,7 +57,7 @@ public sealed class LossTests
         int timeline = await site.ReadTimelineAsync();
 
         double begun = Now;
-        await (isCable ? site.SetCableAsync(victim, isPlugged: false) : site[victim].CrashAsync());
+        await (isCable ? site.SetCableAsync(victim, isPlugged: false) : site.CutPowerAsync(victim));
         var witness = site[site.Members.First(number => number != victim)];
         double[] followed = isPrimary ? await Task.WhenAll(AwaitPrimaryAsync(15433), AwaitPrimaryAsync(5000)) : [];
 

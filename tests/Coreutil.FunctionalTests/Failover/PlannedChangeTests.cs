@@ -54,10 +54,10 @@ public sealed class PlannedChangeTests
         for (double end = Now + 900; seen.Length == 0 || seen.Contains("Running", StringComparison.Ordinal); await Task.Delay(300))
         {
             Assert.True(Now < end, $"the reboot has not ended: {seen}");
-            var members = await Task.WhenAll(site.Members.Select(number => site[number].RunAsync("systemctl is-active etcd")));
+            var members = await Task.WhenAll(site.Members.Select(number => site[number].RunInNetworkAsync("ss -ltn | grep :2380")));
             int[] up = [.. site.Members.Where((_, index) => members[index].ExitCode == 0)];
             Assert.InRange(up.Length, 2, 3);
-            if ((await site[up[0]].RunAsync(ReadStep)).Output is { Length: > 0 } step && step != seen)
+            if ((await site[up[0]].RunInNetworkAsync(ReadStep)).Output is { Length: > 0 } step && step != seen)
             {
                 seen = step;
                 var outcomes = await Task.WhenAll(up.Where(_ => killsEngines).Select(number => site[number].RunAsync(Kill)));

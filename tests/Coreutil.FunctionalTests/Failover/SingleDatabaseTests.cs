@@ -29,7 +29,7 @@ public sealed class SingleDatabaseTests
         foreach (int number in site.Members)
         {
             var outage = (await site.ForecastAsync(number))!;
-            await site[number].CrashAsync();
+            await site.CutPowerAsync(number);
             double begun = Now;
             await site.Outside.ShellAsync($"until {Visit} || [ $SECONDS -gt 70 ]; do sleep 0.2; done");
             Report($"n{number}, {outage["duration"]}: down for {Now - begun:0.0} s");

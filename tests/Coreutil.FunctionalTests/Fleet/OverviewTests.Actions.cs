@@ -121,6 +121,13 @@ public sealed partial class OverviewTests
         await browser.ClickAsync("#question", "Cancel");
         await browser.ClickAsync("#machine", "Undrain");
         await browser.UntilAsync("#machine-state", "up: 2 of 2 units running");
+        await browser.UntilAsync("#outages", "Nothing goes down.");
+        await browser.PressAsync("Escape");
+        await browser.ClickAsync("#machines", NameOf(cluster[0]));
+        await browser.UntilAsync("#outages", "db.service, until the machine is back: no other machine fits");
+        await PhotographLayoutsAsync(browser, "failover");
+        await browser.PressAsync("Escape");
+        await browser.ClickAsync("#machines", NameOf(cluster[1]));
     }
 
     private static async Task BeginDrainAsync(Browser browser, FleetCluster cluster, string moving)

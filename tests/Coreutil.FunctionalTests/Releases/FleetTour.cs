@@ -136,6 +136,7 @@ internal static class FleetTour
             GET /fleet/v1/discovery
             GET /fleet/v1/x-overview
             GET /fleet/v1/x-overview/stream
+            GET /fleet/v1/x-failover
             """);
         if (await tour.AskAsync("fleet", "GET /fleet/v1/x-moves") is null)
         {

@@ -116,6 +116,10 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>Runs a command in the host, as root.</summary>
     public Task<Outcome> RunAsync(string command, TimeSpan? limit = null) => Published.RunAsync("nsenter", [.. Entrance, "/bin/bash", "-c", command], limit);
 
+    /// <summary>Runs a command of this machine in the host's network, where a shutdown of the host does not touch it.</summary>
+    public Task<Outcome> RunInNetworkAsync(string command) =>
+        Published.RunAsync("nsenter", ["-t", _leader, "-n", "/bin/bash", "-c", command]);
+
     /// <summary>Starts a program in the host, as root, with pipes to its streams.</summary>
     public Process Start(IEnumerable<string> commandLine) => Published.Start("nsenter", [.. Entrance, .. commandLine]);
 

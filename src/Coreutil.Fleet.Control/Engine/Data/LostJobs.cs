@@ -17,7 +17,8 @@ internal static class LostJobs
         DataUse[] uses = [.. views.SelectMany(view => view.Uses)];
         var keeper = uses.Where(use => use.Machine == machineId).MaxBy(use => use.Role);
         bool isCopiedByHand = machineId is not null && keeper is null;
-        return isCopiedByHand || uses.All(use => use.Machine == machineId) ? [] : Find(unit, state, IsLost);
+        bool isReplica = state.Jobs.GetValueOrDefault(unit) is { Requirements.Service.HasPrimary: true };
+        return isCopiedByHand || isReplica || uses.All(use => use.Machine == machineId) ? [] : Find(unit, state, IsLost);
 
         bool IsLost(Job job, UnitRun run)
         {

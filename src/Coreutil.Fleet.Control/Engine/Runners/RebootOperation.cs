@@ -94,8 +94,7 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
             null => Reorder() ?? BeginDrain(drain),
             { } other when other.Operation != operation.Id => Wait(ReasonCode.Conflict, $"an earlier reboot has not released {Name} yet"),
             { Stage: RebootStage.Draining } => Reorder() ?? Order(drain),
-            { Stage: RebootStage.Ordered } =>
-                Wait(ReasonCode.NotStopped, $"{Name} has not shut down: see 'journalctl -u fleet' there") with { Timeout = _orderTimeout },
+            { Stage: RebootStage.Ordered } => Wait(ReasonCode.NotStopped, $"{Name} has not shut down") with { Timeout = _orderTimeout },
 
             // It was away without a reboot, so all that allowed the order is old.
             _ => new OperationAction.ChangeDrain(Id, drain, drain.At(RebootStage.Draining)),

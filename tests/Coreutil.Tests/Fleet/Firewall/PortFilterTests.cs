@@ -70,6 +70,20 @@ public sealed partial class PortFilterTests : IAsyncDisposable
         Assert.Equal(new(Applied: _on.Mark), filter.State);
     }
 
+    [Theory]
+    [InlineData("[Service]\nExecStart=/bin/db", "5432, 8008")]
+    [InlineData("[Service]\nExecStart=/usr/bin/docker run --name db -p 5432:5432 -p 18008:8008 db", "5432, 18008")]
+    [InlineData("[X-Fleet-Container]\nImage=db\nPublishPort=18008:8008\nPublishPort=9000:9000", "5432, 18008")]
+    public async Task The_port_of_CheckPrimary_is_closed_too(string program, string closed)
+    {
+        var filter = await StartAsync(_on);
+        var unit = _units.Recognise("db.service", $"{program}\n[X-Fleet]\nPort=5432\nCheckPrimary=http://:8008/primary\n");
+
+        await filter.CloseAsync("db.service", unit, _stop.Token);
+
+        Assert.Matches($"set ports .*{{ {closed} }}", _nft.Table);
+    }
+
     [Fact]
     public async Task Without_the_option_a_unit_needs_no_nft()
     {

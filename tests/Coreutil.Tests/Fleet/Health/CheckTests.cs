@@ -340,7 +340,7 @@ public sealed class CheckTests
             return Task.CompletedTask;
         });
 
-        Assert.Equal(new(CheckOutcome.Passed), await AskAsync(program.Url, "Check=/"));
+        Assert.Equal(new(CheckOutcome.Passed, IsRedirect: true), await AskAsync(program.Url, "Check=/"));
     }
 
     private static async Task CheckUntilAsync(CheckTarget target, Func<HealthVerdict, bool> isReached)

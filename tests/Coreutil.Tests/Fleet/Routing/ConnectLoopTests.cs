@@ -42,6 +42,18 @@ public sealed class ConnectLoopTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_proxy_resets_the_clients_of_a_former_primary()
+    {
+        var withdrawal = new Withdrawal(_bench.Endpoint, WithdrawalReason.Standby, TimeSpan.Zero);
+        await _bench.PublishAsync(await _bench.AddAsync("db") with { Endpoint = null, Withdrawal = withdrawal });
+        _loop.Keep([_database]);
+        await _bench.PassAsync(_loop);
+
+        Assert.Equal([_bench.Endpoint], Proxy.Table.Frozen);
+        Assert.Empty(Proxy.Table.Ports[0].Endpoints);
+    }
+
+    [Fact]
     public async Task Clients_wait_for_the_successor_of_a_stopping_instance()
     {
         var withdrawal = new Withdrawal(_bench.Endpoint, WithdrawalReason.Stopping, TimeSpan.Zero);

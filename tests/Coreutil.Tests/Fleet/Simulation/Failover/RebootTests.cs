@@ -49,8 +49,8 @@ public sealed class RebootTests : IDisposable
         Fleet.Type("reboot --all --no-block");
         for (HashSet<string> seen = []; Reboot.IsOpen;)
         {
-            Fleet.Until(() => seen.Add($"{Reboot.Revision} {string.Concat(Fleet.Registry.Drains.Values.Select(one => one.Reboot?.Stage))}"));
-            if (Fleet.Machines.FirstOrDefault(machine => machine is { Fleetd.Lease.IsHeld: true, Host.IsHostStopping: false }) is { } leader)
+            Fleet.Until(() => seen.Add($"{Reboot.Revision} {Fleet.Registry.Drains.Values.FirstOrDefault()?.Reboot?.Stage}"));
+            if (Fleet.Machines.FirstOrDefault(one => one is { Fleetd.Lease.IsHeld: true, Host.IsHostStopping: false }) is { } leader)
             {
                 Fleet.Do(leader.Kill);
                 Fleet.Pass(secondsDown);
@@ -234,9 +234,5 @@ public sealed class RebootTests : IDisposable
     private void UntilStage(string id, RebootStage stage) =>
         Fleet.Until(() => Fleet.Registry.Drains.GetValueOrDefault(id)?.Reboot?.Stage == stage);
 
-    private void Fails(string command, string reason)
-    {
-        var (exit, text) = Fleet.Fleetctl(command);
-        Assert.True(exit == 1 && text.Contains(reason, StringComparison.Ordinal), $"{command}: {exit}\n{text}");
-    }
+    private void Fails(string command, string reason) => Fleet.Expect(1, command).Says(reason);
 }
