@@ -253,7 +253,10 @@ internal sealed class FleetMember
             return machine with { Ingress = Proxies?.IngressState, DataOf = data.Names, PortFilter = _filter?.State ?? machine.PortFilter };
         }
 
-        RoutingView NewView() => new(Mirror, Watch, known, config.AgentTtl, _time);
+        RoutingView NewView() => new(Mirror, Watch, known, config.AgentTtl, _time)
+        {
+            ListDeclining = () => Array.ConvertAll(primaries.ListDeclining(), unit => new Instance(unit, _id)),
+        };
     }
 
     /// <summary>Null in a simulation.</summary>

@@ -18,6 +18,9 @@ internal sealed class PrimaryCandidate(CheckTarget target)
 
     public ReplicaRole? Role { get; private set; }
 
+    /// <summary>The instance itself has said that it is not the primary. This needs no registry.</summary>
+    public bool HasDeclined => !_passes && Role is { Claim: null };
+
     /// <summary>Returns true if the instance has changed its answer.</summary>
     public bool Add(CheckResult result)
     {

@@ -39,6 +39,8 @@ public sealed class PrimaryClaims(HttpChecks checks, IRegistry registry, TimePro
 
     public bool IsStandby(string unit) => _candidates.TryGetValue(unit, out var candidate) && candidate.Role?.IsPrimary != true;
 
+    public string[] ListDeclining() => [.. _candidates.Where(one => one.Value.HasDeclined).Select(one => one.Key)];
+
     public void Forget(string unit)
     {
         if (_candidates.TryRemove(unit, out _))

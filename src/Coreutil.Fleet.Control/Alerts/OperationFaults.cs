@@ -61,7 +61,8 @@ internal static class OperationFaults
             if (facts.Snapshot.Drains[id].IsRebooting)
             {
                 // The subject is that of the operation, whose record expires.
-                yield return AlertKind.OperationHalted.Of("reboot", $"{facts.NameOf(id)} is not back from its reboot", "fleetctl status");
+                string cause = $"{facts.NameOf(id)} is not back from its reboot: bring it back, or remove it";
+                yield return AlertKind.OperationHalted.Of("reboot", cause, "fleetctl list-machines --all");
             }
             else if (code != ReasonCode.Aborted && facts.Snapshot.Jobs.Values.Any(job => job.TargetMachine == id))
             {
@@ -79,7 +80,7 @@ internal static class OperationFaults
             if (operation is { Phase: OperationPhase.Halted, Reason: { } reason } && !IsSettled(operation, reason))
             {
                 string subject = SubjectOf(operation);
-                string next = reason.Unit is { } unit ? Hint.Line("why", unit) : "fleetctl status";
+                string next = reason.Unit is { } unit ? Hint.Line("why", unit) : AdviseRetry(operation);
                 yield return AlertKind.OperationHalted.Of(subject, $"'{subject}' is halted: {reason.Text}", next);
             }
         }
@@ -92,6 +93,10 @@ internal static class OperationFaults
             _ => !IsInUse(reason.Unit, snapshot),
         };
     }
+
+    private static string AdviseRetry(Operation operation) => operation.Request.Kind == OperationKind.Reboot
+        ? "fleetctl reboot --if-required --all"
+        : "fleetctl status";
 
     private static bool IsAtLastUnit(Operation operation) =>
         operation.Request.Kind != OperationKind.Rebalance && operation.Pending.All(step => step.Unit == operation.Reason?.Unit);

@@ -78,7 +78,7 @@ public sealed partial class RegistryOperations
     public async Task<OperationStatus> ReadAsync(string id, CancellationToken cancel)
     {
         var snapshot = await read(cancel);
-        if (snapshot.LastReboot is { IsOpen: true } reboot && reboot.Id == id)
+        if (snapshot.LastReboot is { } reboot && (id == reboot.Id || id == Operation.LastReboot))
         {
             return StatusOf(reboot, snapshot, Engine.Etcd?.Peek());
         }
@@ -101,7 +101,7 @@ public sealed partial class RegistryOperations
         for (int attempt = 0; attempt < AbortAttempts; attempt++)
         {
             var snapshot = await read(cancel);
-            if (id == Operation.OpenReboot)
+            if (id == Operation.LastReboot)
             {
                 id = snapshot.LastReboot is { IsOpen: true } reboot ? reboot.Id : throw NotFound("no reboot is under way");
             }

@@ -17,23 +17,21 @@ internal sealed class LossForecast(RegistrySnapshot snapshot, EtcdHealth etcd)
         .Where(job => job is { TargetState: TargetState.Launched, RunsOnce: false, IsExtra: false })
         .ToLookup(job => job.Service);
 
-    /// <summary>Returns the outages after a sudden loss: that of etcd, those of the sites, and then those of the services.</summary>
+    /// <summary>Returns the outages after a sudden loss: those of the cluster, of the sites, and then of the services.</summary>
     public Outage[] OfLoss(string machineId, TimeSpan moveDelay) => Find([machineId], isDrained: false, moveDelay);
 
     /// <summary>Returns a warning for all that has clients, and is down while these machines are drained and off.</summary>
     public string[] OfShutdown(params string[] machineIds)
     {
-        var lasting = Array.FindAll(Find(machineIds, isDrained: true, TimeSpan.Zero), one => one.Recovery == Recovery.Machine);
+        var all = Find(machineIds, isDrained: true, TimeSpan.Zero);
+        var lasting = Array.FindAll(all, outage => outage.Recovery == Recovery.Machine && HasClients(outage.Subject));
         string names = string.Join(" and ", machineIds.Select(id => DataTexts.Label(id, _state)));
         string time = $"while {names} {(machineIds.Length == 1 ? "is" : "are")} off";
-        return
-        [
-            .. from outage in lasting
-               let unit = _services[Instance.ServiceOf(outage.Subject)].FirstOrDefault()
-               where unit is null || (unit.Requirements.Service.IsWithdrawn && lasting.All(site => site.Service != outage.Subject))
-               select $"{outage.Subject} is down {time}: {outage.Cause}",
-        ];
+        var unnamed = lasting.Where(outage => lasting.All(other => other.Service != outage.Subject));
+        return [.. unnamed.Select(outage => $"{outage.Subject} is down {time}: {outage.Cause}")];
     }
+
+    private bool HasClients(string subject) => _services[Instance.ServiceOf(subject)].All(job => job.Requirements.Service.IsWithdrawn);
 
     private Outage[] Find(string[] lost, bool isDrained, TimeSpan moveDelay)
     {
@@ -41,49 +39,54 @@ internal sealed class LossForecast(RegistrySnapshot snapshot, EtcdHealth etcd)
         var forecast = new ServiceOutages(_state, lost, hasQuorum: noQuorum is null, canMove: isDrained || noQuorum is null, moveDelay);
         var services = _services.SelectMany(forecast.Find, (units, outage) => outage with { App = units.First().App })
             .ToDictionary(outage => outage.Subject);
-        var routes = new RoutingTable(snapshot).Routes.Where(routed => forecast.CopiesOf(_services[routed.Units[0].Service]).Any());
-        var sites = routes.Select(routed => OfSite(routed, services, lost)).OfType<Outage>();
-        Outage[] ofEtcd = noQuorum is null ? [] : [Outage.Lasting(Outage.Etcd, noQuorum, "keep three members healthy")];
-        return [.. ofEtcd, .. sites, .. services.Values];
+        var working = _services.Where(units => forecast.CopiesOf(units).Any()).ToDictionary(units => units.Key, units => units.First());
+        var ingresses = _state.Machines.Values.Where(one => one is { Ingress.Error: null, LeavesWith: null }).Select(one => one.Id);
+        bool losesIngress = ingresses.Any(lost.Contains);
+        bool losesAllIngresses = losesIngress && ingresses.All(lost.Contains);
+
+        List<Outage?> outages = [noQuorum is null ? null : Outage.Lasting(Outage.Etcd, noQuorum, "keep three members healthy")];
+        if (losesIngress && !losesAllIngresses)
+        {
+            outages.Add(new(Outage.Ingress, Recovery.Address, "until its address moves", "the visitors of each site may use this machine"));
+        }
+
+        foreach (var (route, _, units) in new RoutingTable(snapshot).Routes.Where(routed => working.ContainsKey(routed.Units[0].Service)))
+        {
+            var outage = OfClient($"{route}", units[0], services);
+            var unreachable = Outage.Lasting($"{route}", "no other machine has an ingress", "give another member --ingress");
+            outages.Add(losesAllIngresses && outage?.Recovery != Recovery.Machine ? unreachable with { App = units[0].App } : outage);
+        }
+
+        // A timer or a finished command needs nothing at present.
+        var workers = working.Values.Where(job => job.Requirements is { Service.IsRouted: false, IsOneshot: false, Triggered: null });
+        var ofWorkers = workers.Select(job => OfClient(job.Service, job, services)).Where(outage => outage?.Service != outage?.Subject);
+        return [.. outages.Concat(services.Values).Concat(ofWorkers).OfType<Outage>()];
     }
 
-    private Outage? OfSite(RoutedService routed, Dictionary<string, Outage> services, string[] lost)
+    /// <summary>Returns the longest outage among the client's own service and all that it needs, or null.</summary>
+    private Outage? OfClient(string subject, Job client, Dictionary<string, Outage> services)
     {
-        string own = routed.Units[0].Service;
-        var ofServices =
-            from service in Dependents.Of(own, NeedsOf).Prepend(own)
-            where services.ContainsKey(service)
-            let outage = services[service]
-            select outage with
-            {
-                Subject = $"{routed.Route}",
-                Service = service,
-                Cause = $"it needs {service}",
-                Advice = outage.NeedsBackup ? AdviseTie(own, service) : null,
-            };
-        var longest = ofServices.Append(OfIngress($"{routed.Route}", lost)).MaxBy(outage => (outage?.Recovery, outage?.NeedsBackup));
-        return longest is null ? null : longest with { App = routed.Units[0].App };
-    }
-
-    private Outage? OfIngress(string site, string[] lost)
-    {
-        var ingresses = _state.Machines.Values.Where(one => one is { Ingress.Error: null, LeavesWith: null });
-        var isLost = ingresses.ToLookup(one => lost.Contains(one.Id));
-        if (!isLost.Contains(true))
+        var needed = Dependents.Of(client.Service, NeedsOf).Prepend(client.Service).Select(services.GetValueOrDefault).OfType<Outage>();
+        if (needed.MaxBy(outage => (outage.Recovery, outage.NeedsBackup)) is not { Subject: var service } longest)
         {
             return null;
         }
 
-        return isLost.Contains(false)
-            ? new(site, Recovery.Address, "until its address moves", "visitors may use the ingress here")
-            : Outage.Lasting(site, "no other machine has an ingress", "give another member --ingress");
+        return longest with
+        {
+            Subject = subject,
+            App = client.App,
+            Service = service,
+            Cause = longest.Recovery == Recovery.Standby ? $"it may wait for {service}" : $"it needs {service}",
+            Advice = longest.NeedsBackup ? AdviseTie(client.Service, service) : null,
+        };
     }
 
     /// <summary>A single instance away from its single database falls with either machine.</summary>
     private string? AdviseTie(string site, string database) =>
         _services[site].ToArray() is [{ IsGlobal: false } web] && _services[database].ToArray() is [var only]
         && web.TargetMachine != only.TargetMachine
-            ? $"with MachineOf={only.Name} in {site}, only one machine can take the site down"
+            ? $"with MachineOf={only.Name} in {site}, only one machine can take it down"
             : null;
 
     private IEnumerable<string> NeedsOf(string service) =>

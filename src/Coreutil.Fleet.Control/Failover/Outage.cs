@@ -19,12 +19,13 @@ public enum Recovery
     Machine,
 }
 
-/// <param name="Subject">A route, a service, or <see cref="Etcd"/>.</param>
+/// <param name="Subject">A route, a service, <see cref="Etcd"/> or <see cref="Ingress"/>.</param>
 /// <param name="Duration">The <see cref="Recovery"/> in words.</param>
 /// <param name="Advice">The setting or command that would help, or null.</param>
 public sealed record Outage(string Subject, Recovery Recovery, string Duration, string Cause, string? Advice = null)
 {
     public const string Etcd = "etcd";
+    public const string Ingress = "ingress";
 
     /// <summary>The machine has the only copy of the data.</summary>
     public bool NeedsBackup { get; init; }
@@ -32,7 +33,7 @@ public sealed record Outage(string Subject, Recovery Recovery, string Duration, 
     /// <summary>The time of the snapshot that a restore would take. Null if there is none.</summary>
     public DateTimeOffset? LastBackup { get; init; }
 
-    /// <summary>For a route: the service that takes it down, or null.</summary>
+    /// <summary>The service that takes the subject down with it, or null.</summary>
     public string? Service { get; init; }
 
     public string? App { get; init; }

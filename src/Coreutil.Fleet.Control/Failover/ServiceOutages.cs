@@ -63,7 +63,7 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
 
         return missed.Any(instance => Primaries.Is(state, instance))
             ? new(service, Recovery.Promotion, "until a standby takes over", "its primary is here")
-            : new(service, Recovery.Standby, "until the primary notices", "commits may wait for its standby here");
+            : new(service, Recovery.Standby, "until the primary notices", "synchronous commits may wait for its standby here");
     }
 
     private Outage OfLast(Job job, string machineId, int instances)

@@ -59,6 +59,8 @@ internal static class RouteRows
             var tooOld = ingresses.Where(machine => machine.Revision < revision)
                 .Select(machine => $"the ingress on {machine.PublicIp} is too old for its settings: upgrade it");
             var ofInstances = healthy.SelectMany(state => WarningsOf(state, units[0].Service, warnings));
+            bool lacksPrimary = healthy is [] && units.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => state.IsStandby);
+            ofInstances = lacksPrimary ? ["standbys do not count, and no healthy instance passes CheckPrimary="] : ofInstances;
             return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(record))
             {
                 ServedBy = [.. serving.Select(machine => machine.Id)],

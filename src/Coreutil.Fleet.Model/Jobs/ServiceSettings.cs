@@ -145,6 +145,11 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
             return "cannot be used with Backup=, because replication would undo a restore: back up a dump in another unit";
         }
 
+        if (section.One(XFleetTable.CheckPrimary) == section.One(XFleetTable.Check))
+        {
+            return "is the same as Check=, so no standby could be healthy: give Check= a path that all instances pass";
+        }
+
         if (section.One(XFleetTable.Surge) == true)
         {
             return "cannot be used with Surge=true, because a standby takes over in a deployment: remove Surge=";

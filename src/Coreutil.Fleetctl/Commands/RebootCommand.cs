@@ -53,7 +53,7 @@ internal sealed class RebootCommand(FleetctlSession session)
         await new FleetdRevision(api).RequireAsync(Revisions.Release06, "reboot", cancel);
         if (parsed.GetValue(_abort))
         {
-            await api.Operations.AbortAsync(Operation.OpenReboot, cancel);
+            await api.Operations.AbortAsync(Operation.LastReboot, cancel);
             await Context.Out.WriteLineAsync("Aborted the reboot. A machine that has begun is undrained when it is back.");
             return ExitCode.Success;
         }

@@ -34,7 +34,7 @@ internal sealed class StatusFailover(IFleetApi api, AppletContext context, AppUn
 
     private MachineLoss Narrow(MachineLoss loss)
     {
-        var own = Array.FindAll(loss.Outages, outage => only is null || outage.App == only.Name || outage.Subject == Outage.Etcd);
+        var own = Array.FindAll(loss.Outages, one => only is null || one.App == only.Name || one.Subject is Outage.Etcd or Outage.Ingress);
         return loss with { Outages = Array.FindAll(loss.Outages, one => own.Any(mine => mine == one || mine.Service == one.Subject)) };
     }
 

@@ -6,6 +6,7 @@ using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Operations;
 using Coreutil.Fleetctl.Selection;
@@ -78,6 +79,12 @@ internal sealed partial class StatusOverview(AppOption app)
                 Routes = overview.Routes?.Where(route => only.Contains(route.Service)).ToList(),
                 Deployment = last?.Summary ?? "",
             };
+        }
+
+        if (overview.Reboot?.StartsWith("running", StringComparison.Ordinal) == true
+            && await api.Operations.ReadAsync(Operation.LastReboot, cancel) is { Waiting: { } waiting })
+        {
+            overview = overview with { Reboot = $"{overview.Reboot}: {waiting}" };
         }
 
         string text = isJson

@@ -62,8 +62,15 @@ public sealed class LossTests
         double[] followed = isPrimary ? await Task.WhenAll(AwaitPrimaryAsync(15433), AwaitPrimaryAsync(5000)) : [];
 
         // The machine stays away until the engine has moved its units, because that could disturb the site once more.
-        await witness.UntilAsync("[ $(fleetctl list-units | grep -c 'web@.*running') = 3 ] && fleetctl status | grep '1 lost'");
+        await witness.UntilAsync("fleetctl status | grep '1 lost'");
+        await witness.UntilAsync($"[ $(fleetctl list-units | grep -c 'web@.*/10.0.0.[^{victim}].*running') = 3 ]");
         double pause = await site.MeasurePauseAsync(begun);
+        if (isCable && isPrimary)
+        {
+            var local = await site[victim].RunAsync("psql 'postgres://probe:probe@localhost:15433/app?connect_timeout=2' -c 'SELECT 1'");
+            Assert.True(local.ExitCode != 0, "the machine that is cut off leads its clients to its own standby");
+        }
+
         double returned = Now;
         await (isCable ? site.SetCableAsync(victim, isPlugged: true) : site[victim].RestartAsync());
         await site.SettleAsync();

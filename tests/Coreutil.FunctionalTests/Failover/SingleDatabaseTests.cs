@@ -28,7 +28,7 @@ public sealed class SingleDatabaseTests
         List<string> forecasts = [];
         foreach (int number in site.Members)
         {
-            var outage = (await site.ForecastAsync(number))!;
+            var outage = (await site.ForecastAsync(number) ?? await site.ForecastAsync(number, "ingress"))!;
             await site.CutPowerAsync(number);
             double begun = Now;
             await site.Outside.ShellAsync($"until {Visit} || [ $SECONDS -gt 70 ]; do sleep 0.2; done");

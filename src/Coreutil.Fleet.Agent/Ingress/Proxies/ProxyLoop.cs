@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Proxy.Control;
@@ -10,6 +11,7 @@ namespace Coreutil.Fleet.Ingress.Proxies;
 internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view, ILogger log)
 {
     private (RegistrySnapshot? Snapshot, bool IsRecovering, object? Demand) _source;
+    private Instance[] _declining = [];
 
     /// <summary>Why the proxy does not run or lacks its table, or null.</summary>
     public string? Error { get; private set; } = IngressState.Starting;
@@ -58,10 +60,13 @@ internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view
     {
         bool isSame = ReferenceEquals(snapshot, _source.Snapshot) && view.IsRecovering == _source.IsRecovering
             && demand.Equals(_source.Demand);
-        if (snapshot is not null && !isSame)
+        bool hasNewSource = snapshot is not null && !isSame;
+        _source = hasNewSource ? (snapshot, view.IsRecovering, demand) : _source;
+        var declining = view.ListDeclining();
+        if (_source.Snapshot is { } last && (hasNewSource || !declining.SequenceEqual(_declining)))
         {
-            _source = (snapshot, view.IsRecovering, demand);
-            Table = build(new(snapshot, _source.IsRecovering));
+            _declining = declining;
+            Table = build(new(last, _source.IsRecovering) { Declining = declining });
         }
 
         var status = await process.KeepAsync(Table, cancel);

@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 
@@ -13,6 +15,9 @@ public sealed class RoutingView(RegistryMirror mirror, AssignmentWatch watch, Kn
 
     /// <summary>All machines may have expired in an outage of the store, and each has one TTL to register again.</summary>
     public bool IsRecovering => time.GetElapsedTime(_blindAt) < agentTtl;
+
+    /// <inheritdoc cref="RoutingTable.Declining"/>
+    public Func<Instance[]> ListDeclining { get; init; } = () => [];
 
     /// <summary>Returns null while the store is away, or has lost its data.</summary>
     public RegistrySnapshot? Read()

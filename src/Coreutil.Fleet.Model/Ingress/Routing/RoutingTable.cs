@@ -21,6 +21,9 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
 {
     public RegistrySnapshot Snapshot => snapshot;
 
+    /// <summary>The standbys of the own machine, each with that machine. One that is cut off has no snapshot that shows them.</summary>
+    public Instance[] Declining { get; init; } = [];
+
     /// <summary>If two services name one address despite the rules of admission, the older one keeps it.</summary>
     public IEnumerable<RoutedService> Routes => FindOwners(Loaded, job => job.Application.Routes);
 
@@ -125,8 +128,15 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
             .Where(one => served.Value.Overlaps(one.Route.ListCoveringAddresses()));
     }
 
-    private IEnumerable<PublishedState> FindEligible(Job[] units) =>
-        FindClaims(units).FirstOrDefault() is { } primary ? [primary] : StatesOf(units);
+    private IEnumerable<PublishedState> FindEligible(Job[] units)
+    {
+        if (FindClaims(units).FirstOrDefault() is not { } primary)
+        {
+            return StatesOf(units);
+        }
+
+        return Declining.Contains(new(primary.UnitName, primary.MachineId)) ? [] : [primary];
+    }
 
     /// <summary>A copy that the engine has replaced never counts, so no clients write to two databases.</summary>
     private IEnumerable<PublishedState> StatesOf(Job[] units) =>

@@ -12,8 +12,8 @@ public sealed record Operation(
     string Id, OperationRequest Request, OperationPhase Phase, ImmutableArray<OperationStep> Finished,
     ImmutableArray<OperationStep> Pending, DateTimeOffset Time, int Revision = 0, OperationReason? Reason = null)
 {
-    /// <summary>In an abort, this ID stands for that of the reboot under way.</summary>
-    public const string OpenReboot = "reboot";
+    /// <summary>In the API, this ID stands for that of the last reboot.</summary>
+    public const string LastReboot = "reboot";
 
     [JsonIgnore]
     public bool IsOpen => Phase == OperationPhase.Running;

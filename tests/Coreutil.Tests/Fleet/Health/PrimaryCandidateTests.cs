@@ -29,6 +29,7 @@ public sealed class PrimaryCandidateTests
         }
 
         Assert.Equal(passes, candidate.Judge(inherited: null, rival: 0, now: 5)?.IsPrimary);
+        Assert.Equal(!passes, candidate.HasDeclined);
     }
 
     [Theory]

@@ -54,6 +54,23 @@ public sealed class ConnectLoopTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_machine_without_the_store_still_follows_the_role_of_its_own_instance()
+    {
+        await _bench.PublishAsync(await _bench.AddAsync("db") with { PrimaryClaim = 1 });
+        _loop.Keep([_database]);
+        await _bench.PassAsync(_loop);
+        _bench.Machine.Watch.OnBeatLost();
+
+        _bench.Declining = [new("db.service", FakeMachine.Id)];
+        await _bench.PassAsync(_loop);
+        Assert.True(Proxy.Table is { Frozen: [_], Ports: [{ Endpoints: [] }] });
+
+        _bench.Declining = [];
+        await _bench.PassAsync(_loop);
+        Assert.True(Proxy.Table is { Frozen: [], Ports: [{ Endpoints: [_] }] });
+    }
+
+    [Fact]
     public async Task Clients_wait_for_the_successor_of_a_stopping_instance()
     {
         var withdrawal = new Withdrawal(_bench.Endpoint, WithdrawalReason.Stopping, TimeSpan.Zero);

@@ -19,7 +19,7 @@ internal sealed class RoutingBench : IAsyncDisposable
     {
         _instance.Start();
         Proxy = new(role, Machine.Manager, Machine.Time);
-        View = new(Machine.Mirror, Machine.Watch, Machine.Known, FakeMachine.Ttl, Machine.Time);
+        View = new(Machine.Mirror, Machine.Watch, Machine.Known, FakeMachine.Ttl, Machine.Time) { ListDeclining = () => Declining };
     }
 
     public FakeMachine Machine { get; } = new();
@@ -27,6 +27,8 @@ internal sealed class RoutingBench : IAsyncDisposable
     public FakeProxy Proxy { get; }
 
     public RoutingView View { get; }
+
+    public Instance[] Declining { get; set; } = [];
 
     public string Endpoint => $"{_instance.LocalEndpoint}";
 

@@ -59,7 +59,7 @@ public sealed class ForecastTests
             """
             If m2 fails:
               http://shop.test, until the machine is back: it needs db.service
-                Advice: with MachineOf=db.service in web.service, only one machine can take the site down
+                Advice: with MachineOf=db.service in web.service, only one machine can take it down
               db.service, until the machine is back: db.service stays with its data, by Backup=
                 Last backup: 5min ago
                 Advice: run three replicas with Instances= and CheckPrimary=
@@ -67,6 +67,16 @@ public sealed class ForecastTests
             """,
             fleet.Type("status --failover --machine m2"));
         Assert.Equal("If m3 fails:\n  nothing goes down\n", fleet.Type("status --failover --machine m3"));
+    }
+
+    [Fact]
+    public void A_worker_falls_with_its_database_and_a_drain_names_only_what_has_clients()
+    {
+        using var fleet = BackupFleet.Start("Port=5432");
+        fleet.StartOn("m1", ScriptedFleet.Text("worker", "Connect=db:15432"), "worker");
+
+        fleet.Type("status --failover --machine m2").Says("worker.service, until the machine is back: it needs db.service");
+        Assert.Matches(@"^WARNING: db.service is down while m2 is off: .*\ndb.service stays", fleet.Type("drain --dry-run m2"));
     }
 
     [Theory]

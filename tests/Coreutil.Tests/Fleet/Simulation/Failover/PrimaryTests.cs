@@ -134,6 +134,7 @@ public sealed class PrimaryTests
 
     [Theory]
     [InlineData("CheckPrimary=/primary", "needs Port=")]
+    [InlineData("Port=1234\nCheckPrimary=/primary\nCheck=/primary", "is the same as Check=")]
     [InlineData("Port=1234\nCheckPrimary=primary", "a path, or a URL")]
     [InlineData("Port=1234\nCheckPrimary=/primary\nBackup=vault", "replication would undo a restore")]
     [InlineData("Port=auto\nCheckPrimary=/primary\nSurge=true", "cannot be used with Surge=true")]

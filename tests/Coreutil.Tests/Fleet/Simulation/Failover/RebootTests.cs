@@ -73,7 +73,7 @@ public sealed class RebootTests : IDisposable
         _site.StaysAway = "m1";
         Fails("reboot --all --timeout 1m", "m1 is not back (after 1m0s)");
         Fleet.Pass(700);
-        Assert.Contains("FleetOperationHalted: m1 is not back from its reboot", _site.Faults);
+        Assert.Contains("FleetOperationHalted: m1 is not back from its reboot: bring it back, or remove it", _site.Faults);
         Fails("undrain m1", "is being rebooted");
         Fails("reboot --yes m2", "m1 is not back from its reboot");
 
@@ -164,6 +164,7 @@ public sealed class RebootTests : IDisposable
         UntilStage("m3", RebootStage.Away);
         Fleet.Do(interrupt.Cancel);
 
+        Fleet.Type("status").Says("Reboot: running, with m3, m1 to go: m3 is not back");
         Fails("reboot --if-required --all", "another reboot is under way");
         Fleet.Type("reboot --all");
         Assert.Equal(["m2", "m3", "m1"], _site.Reboots);
