@@ -70,7 +70,7 @@ internal sealed class UnitLocator(IFleetApi api, string word, string? machine, A
     {
         var meant = app.Select([word]).RemoveAll(unit => UnitName.Suffix(unit) != "service");
         var services = meant.RemoveAll(unit => UnitName.Template(unit) is { } template && meant.Contains(template));
-        
+
         // A deployment stores the template last.
         services = services.Length > 1 ? [.. services.Select(Instance.ServiceOf).Distinct()] : services;
         return services is [var only] ? only : throw new FleetApiException($"'{word}' means {services.Length} services of {app.Name}")

@@ -17,7 +17,7 @@ public sealed class PageTests
     {
         var lines = Page.CodeLines(Page.WithoutSavedFiles(Page.Read(path))).ToArray();
         string[] classes =
-            [
+        [
             "Documents/GuideTests", "Documents/ExampleTests", "Documents/ShopTests", "Containers/FeedsTests", "Firewall/WireGuardTests",
             "Failover/FailoverSite",
         ];

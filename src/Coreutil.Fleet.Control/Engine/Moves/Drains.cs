@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
-using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Reservations;

@@ -128,7 +128,7 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
         }
 
         var mark = new RebootMark(operation.Id, Step.Instance!, RebootStage.Draining, KeepsDrain: present is not null);
-        return HoldBack() ?? new OperationAction.ChangeDrain(Id, present, new(operation.Request.Limits) { Reboot = mark });
+        return WhenAllowed(new(Id, present, new(operation.Request.Limits) { Reboot = mark }));
     }
 
     private OperationAction Order(Drain drain)
@@ -151,10 +151,10 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
         var units = state.UnitsOn(state.Machines[Id]);
         var healthy = units.Where(job => !job.Requirements.IsOneTime && Readiness.IsPresumedHealthy(state, Instance.Of(job, Id)));
         var mark = drain.Reboot! with { Stage = RebootStage.Ordered, Units = [.. healthy.Select(job => job.Name)] };
-        return HoldBack() ?? new OperationAction.ChangeDrain(Id, drain, drain with { Reboot = mark }, _notice);
+        return WhenAllowed(new(Id, drain, drain with { Reboot = mark }, _notice));
     }
 
-    private OperationAction? HoldBack()
+    private OperationAction WhenAllowed(OperationAction.ChangeDrain change)
     {
         // These have their own limits.
         var runs = state.DataRuns.Where(run => run.From == Id || run.To == Id).Select(run => run.Title);
@@ -165,7 +165,7 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
 
         string? busy = new StopRule(state).WhyBusy(state.UnitsOn(state.Machines[Id]).Select(job => Instance.Of(job, Id)));
         string? obstacle = _rules.FindObstacle(Id) ?? busy;
-        return obstacle is null ? null : Wait(ReasonCode.StopRefused, $"{Name} may not reboot: {obstacle}");
+        return obstacle is null ? change : Wait(ReasonCode.StopRefused, $"{Name} may not reboot: {obstacle}");
     }
 
     private string? FindTrouble(Drain? drain)

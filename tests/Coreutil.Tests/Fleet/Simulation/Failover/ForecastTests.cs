@@ -1,7 +1,6 @@
 using Coreutil.Fleet.Failover;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Data;
-using Coreutil.Tests.Fleet.Simulation.Operations;
 
 namespace Coreutil.Tests.Fleet.Simulation.Failover;
 

@@ -2,7 +2,6 @@ using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Overview;
 using Coreutil.Tests.Fleet.Simulation.Applications;
-using Coreutil.Tests.Fleet.Simulation.Operations;
 
 namespace Coreutil.Tests.Fleet.Simulation.Failover;
 
