@@ -67,7 +67,10 @@ public sealed class LossTests
         double pause = await site.MeasurePauseAsync(begun);
         if (isCable && isPrimary)
         {
-            var local = await site[victim].RunAsync("psql 'postgres://probe:probe@localhost:15433/app?connect_timeout=2' -c 'SELECT 1'");
+            // Patroni steps down after up to three timeouts of etcd, which can be later than the promotion.
+            const string Ask = "PGPASSWORD=probe PGCONNECT_TIMEOUT=2 psql -At -U probe -d app -c 'SELECT pg_is_in_recovery()'";
+            await site[victim].UntilAsync($"{Ask} -h 10.0.0.{victim} -p 5433 | grep -x t");
+            var local = await site[victim].RunAsync($"sleep 3; {Ask} -h localhost -p 15433");
             Assert.True(local.ExitCode != 0, "the machine that is cut off leads its clients to its own standby");
         }
 
