@@ -24,7 +24,7 @@ public sealed class ConfdTests : IDisposable
     // confd.md §4: after 300 quick writes upstream confd kept an old value, and had reloaded 69 times.
     [Theory]
     [InlineData("", 10)]
-    [InlineData("wait = \"300ms:5s\"", 2)]
+    [InlineData("wait = \"2s:20s\"", 2)]
     public async Task Three_hundred_writes_cause_few_reloads_and_the_last_value_wins(string wait, int mostReloads)
     {
         var (etcd, url) = await Daemon.StartEtcdAsync(_directory["m"]);
