@@ -96,6 +96,8 @@ Long tests:
       break sites in each way beside their visitors, exhaust a node's memory, and release a Vite build ten times (needs root)
   soak --target outages
       cut the power 20 times and pull 10 cables under a site with PostgreSQL, and count its pauses and lost rows (needs root)
+  soak --target laptop
+      let 50 previews expire, and cut ssh at each step of an upgrade (needs root)
   soak --target failover
       deploy that database, reboot and replace its machines, move its address, and check the forecast of outages (needs root)
   soak --target repetitions
@@ -313,6 +315,13 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 run_long '*.Routes.OutageTests' '*.PlannedStopTests' '*.HostTroubleTests' ;;
+    laptop)
+      [ "$(id -u)" = 0 ] || fail "soak --target laptop needs root, because it boots hosts with systemd"
+      provide_release latest
+      publish_client "$host_runtime"
+      provide_system_peers
+      launcher=(with_peers)
+      COREUTIL_SOAK=1 run_long '*.Laptop.'{Preview,RemoteSetup}Tests ;;
     outages | failover)
       [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
       provide_system_peers
@@ -322,7 +331,8 @@ soak() {
       else
         COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase}Tests
       fi ;;
-    *) fail "soak has no target '$target'; targets: alerts backups crashes failover growth memory outages repetitions restarts visitors" ;;
+    *) fail "soak has no target '$target'; targets: alerts backups crashes failover growth laptop memory outages repetitions restarts \
+visitors" ;;
   esac
 }
 

@@ -23,6 +23,7 @@ growth         soak --target growth --rounds 1000
 alerts         soak --target alerts
 visitors       soak --target visitors
 failover       soak --target failover
+laptop         soak --target laptop
 outages        soak --target outages
 kubernetes     kubernetes
 client         client

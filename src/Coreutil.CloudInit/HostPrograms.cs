@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using Coreutil.Core.Files;
 
@@ -37,16 +36,6 @@ public static class HostPrograms
         return process.ExitCode;
     }
 
-    private static Process Start(ProcessStartInfo start)
-    {
-        try
-        {
-            start.FileName = ProgramPath.Find(start.FileName);
-            return Process.Start(start) ?? throw new CloudInitException($"{start.FileName} did not start");
-        }
-        catch (Win32Exception missing)
-        {
-            throw new CloudInitException($"cannot run {start.FileName}: {missing.Message}", missing);
-        }
-    }
+    private static Process Start(ProcessStartInfo start) =>
+        start.Start(missing => new CloudInitException($"cannot run {start.FileName}: {missing.Message}", missing));
 }

@@ -21,19 +21,8 @@ public sealed record Member(ulong Id, string Name, ImmutableArray<string> PeerUr
         writer.WriteStartObject();
         writer.WriteString("id"u8, IdText);
         writer.WriteString("name"u8, Name);
-        WriteUrls(writer, "peerURLs", PeerUrls);
-        WriteUrls(writer, "clientURLs", ClientUrls);
+        writer.WriteStrings("peerURLs", PeerUrls);
+        writer.WriteStrings("clientURLs", ClientUrls);
         writer.WriteEndObject();
-    }
-
-    public static void WriteUrls(Utf8JsonWriter writer, string name, ImmutableArray<string> urls)
-    {
-        writer.WriteStartArray(name);
-        foreach (string url in urls)
-        {
-            writer.WriteStringValue(url);
-        }
-
-        writer.WriteEndArray();
     }
 }

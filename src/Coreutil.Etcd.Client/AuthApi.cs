@@ -96,7 +96,7 @@ public sealed class AuthApi(EtcdHttpClient http) : IAuthApi
         {
             writer.WriteString("user"u8, user);
             writer.WriteNull("roles"u8);
-            Member.WriteUrls(writer, change, roles);
+            writer.WriteStrings(change, roles);
         },
         cancel);
 
@@ -141,7 +141,7 @@ public sealed class AuthApi(EtcdHttpClient http) : IAuthApi
             return;
         }
 
-        Member.WriteUrls(writer, name, patterns);
+        writer.WriteStrings(name, patterns);
     }
 
     private static string PathOf(string collection, string name) => GoEscape.Path($"{collection}/{name}");

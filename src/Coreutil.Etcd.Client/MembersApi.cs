@@ -96,7 +96,7 @@ public sealed class MembersApi(EtcdHttpClient http) : IMembersApi
     private static string PeerUrls(ImmutableArray<string> urls) => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
     {
         writer.WriteStartObject();
-        Member.WriteUrls(writer, "peerURLs", urls);
+        writer.WriteStrings("peerURLs", urls);
         writer.WriteEndObject();
     }));
 }

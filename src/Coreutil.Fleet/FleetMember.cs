@@ -16,6 +16,7 @@ using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Previews;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Secrets;
@@ -113,6 +114,7 @@ internal sealed class FleetMember
     private readonly MemoryWatch? _memory;
     private readonly RebootOrders? _reboots;
     private readonly DataKeeper? _dataKeeper;
+    private readonly PreviewData? _previews;
     private readonly EngineLoop _engine;
     private readonly TaskCompletionSource _registered = Waiting.NewSignal();
 
@@ -203,9 +205,11 @@ internal sealed class FleetMember
             },
         };
         _dataKeeper = CreateDataKeeper(ground, secretsDirectory, cache.ReadSecret);
+        _previews = ground.Engine is null ? null : CreatePreviewData(ground.Engine, ground.Keys, paths);
         var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time)
         {
             Data = _dataKeeper,
+            Previews = _previews,
             OnStickyContainer = names =>
             {
                 data.Add(names);
@@ -299,6 +303,7 @@ internal sealed class FleetMember
         _checks.RunAsync(cancel),
         .. Proxies?.Run(cancel) ?? [],
         .. new[] { _filter?.RunAsync(cancel), _probes?.RunAsync(cancel), _memory?.RunAsync(cancel) }.OfType<Task>(),
+        .. _previews is null ? [] : (Task[])[_previews.RunAsync(cancel)],
         .. _reboots is null ? [] : (Task[])[_reboots.RunAsync(Presence.OnChanged, cancel)],
         .. Images is null ? [] : (Task[])[new EngineCare(Images, _id, _time, _log).RunAsync(cancel)],
         RunRegisteredAsync(Agent.RunAsync, cancel),
@@ -383,6 +388,17 @@ internal sealed class FleetMember
             Units.Current.Select(unit => (unit.Key, unit.Value.Data.AsEnumerable()));
     }
 
+    private PreviewData CreatePreviewData(MachineEngine engine, IKeysApi keys, RegistryKeys paths) =>
+        new(new(engine.Use, _id, _time), Path.Combine(_config.StateDirectory, "previews"), keys, paths, _id, _time, _log)
+        {
+            ListLoaded = () => Units.Current.Select(unit => UnitPlaces.Of(unit.Key, unit.Value.Text ?? "", imageVolumes: [])),
+            OnDeleted = place =>
+            {
+                _dataKeeper?.Guard.Forget(place.Key);
+                Images?.Volumes.Forget(place.Name);
+            },
+        };
+
     private async Task OnRegisteredAsync(CancellationToken cancel)
     {
         await (_promise?.RenewAsync(cancel) ?? Registry.HoldMachineAsync(_id, TimeSpan.Zero, cancel));
@@ -411,32 +427,21 @@ internal sealed class FleetMember
 
         while (!Agent.IsCutOff)
         {
-            try
+            if (await ExpectedFailure.TryAsync(Registry.HoldMachineAsync(_id, Holds.Forever, cancel)))
             {
-                await Registry.HoldMachineAsync(_id, Holds.Forever, cancel);
                 await TellLeavingAsync(cancel);
                 return;
             }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                await Task.Delay(_retry, _time, cancel);
-            }
+
+            await Task.Delay(_retry, _time, cancel);
         }
 
         await PurgeUnitsAsync(cancel);
 
         // A request without an answer may still be carried out, and would keep the units here for ever. Tell the cluster that they are down.
-        while (true)
+        while (!await ExpectedFailure.TryAsync(Registry.RemoveMachineAsync(_id, cancel)))
         {
-            try
-            {
-                await Registry.RemoveMachineAsync(_id, cancel);
-                return;
-            }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                await Task.Delay(_retry, _time, cancel);
-            }
+            await Task.Delay(_retry, _time, cancel);
         }
     }
 
@@ -446,17 +451,10 @@ internal sealed class FleetMember
     /// </summary>
     private async Task HoldWhileStoppingAsync(TimeSpan longest, CancellationToken cancel)
     {
-        while (!_config.Fence && Presence.IsRegistered && !Units.Current.IsEmpty)
+        while (!_config.Fence && Presence.IsRegistered && !Units.Current.IsEmpty
+            && !await ExpectedFailure.TryAsync(Registry.HoldMachineAsync(_id, longest, cancel)))
         {
-            try
-            {
-                await Registry.HoldMachineAsync(_id, longest, cancel);
-                return;
-            }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                await Task.Delay(_retry, _time, cancel);
-            }
+            await Task.Delay(_retry, _time, cancel);
         }
     }
 

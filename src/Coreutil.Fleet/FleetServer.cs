@@ -2,10 +2,12 @@ using System.Text.Json;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Failover;
 using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Alerts;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
@@ -135,6 +137,7 @@ public sealed class FleetServer : IAsyncDisposable
         if (!config.DisableEngine)
         {
             _memberLoops.Add(new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log).RunAsync);
+            _memberLoops.Add(new PreviewLoop(registry, IsLeader, _changes.Add, time).RunAsync);
         }
 
         var workloads = new Workloads(manager, _member.Units, _containers);
@@ -311,13 +314,7 @@ public sealed class FleetServer : IAsyncDisposable
             json.WriteEndObject();
             json.WriteEndObject();
             json.WriteStartObject("UnitStateGenerator");
-            json.WriteStartArray("Subscribed");
-            foreach (string name in _member.Units.Current.Keys)
-            {
-                json.WriteStringValue(name);
-            }
-
-            json.WriteEndArray();
+            json.WriteStrings("Subscribed", _member.Units.Current.Keys);
             json.WriteEndObject();
             json.WriteString("MachineID", _id);
             json.WriteBoolean("Registered", _member.Presence.IsRegistered);

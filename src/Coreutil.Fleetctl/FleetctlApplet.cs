@@ -6,19 +6,46 @@ using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Import;
 using Coreutil.Fleetctl.Inspection;
 using Coreutil.Fleetctl.Sessions;
+using Coreutil.Fleetctl.Setup;
 
 namespace Coreutil.Fleetctl;
 
 /// <summary>The command line of fleet 1.0. It also accepts the single-dash options of 0.x, which old scripts use.</summary>
 public static class FleetctlApplet
 {
+    private const string Outline = """
+        Begin: setup import deploy apps status logs
+        Change an application: secret rollback history scale restart run destroy
+        Find a fault: why exec top forward alerts journal cat
+        Data and jobs: data list-timers mark-done
+        Machines: list-machines reboot drain undrain rebalance ssh forget-machine adopt
+        Single units: list-units list-unit-files start stop submit load unload
+        Reaching the cluster: --tunnel --ssh-username --ssh-timeout --known-hosts-file --strict-host-key-checking --endpoint
+        $ fleetctl setup --release out/release root@n1,n2,n3 -- --ingress
+        $ export FLEETCTL_TUNNEL=root@n1,n2,n3
+        $ fleetctl deploy --app shop shop
+        $ fleetctl logs --app shop --tail 50 -f
+        $ fleetctl setup --release out/release root@n1 --worker n4
+        $ docker compose config --format json | fleetctl import --build units
+        $ fleetctl deploy --app shop --dry-run --diff shop
+        $ fleetctl deploy --app pr-42 --expire 72h --set HOST=pr-42.example.com shop
+        $ fleetctl logs --app shop --since 12:00 --until 12:05 web
+        $ fleetctl secret set shop-key key.txt
+        $ fleetctl rollback --app shop
+        $ fleetctl scale --app shop web 3
+        $ fleetctl exec -it --app shop db psql
+        $ fleetctl forward --app shop db 15432
+        $ fleetctl data backup --app shop db
+        $ fleetctl reboot --if-required --all
+        """;
+
     public static Applet Declaration { get; } = new()
     {
         Name = "fleetctl",
         Summary = "submit, start and watch units over a cluster",
         ManSection = 1,
         CreateCommand = context => CreateCommand(new(context)),
-        Style = new FleetctlStyle("fleetctl", FleetVersion.Current),
+        Style = new FleetctlStyle("fleetctl", FleetVersion.Current) { Outline = new(Outline) },
         IsInstalled = true,
         WrapsMessages = true,
     };
@@ -47,6 +74,9 @@ public static class FleetctlApplet
             ScaleCommand.Create(session),
             DeployCommand.Create(session),
             ImportCommand.Create(session),
+            new RemoteSetupCommand(session).Create(),
+            AppsCommand.Create(session),
+            LiveNames.Create(session),
             HistoryCommand.Create(session),
             RollbackCommand.Create(session),
             MarkDoneCommand.Create(session),

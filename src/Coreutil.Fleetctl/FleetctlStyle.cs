@@ -47,7 +47,8 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         var parsed = GoFlags.Parse(divided, FindFlag, isInterspersed: true);
         if (parsed is GoFlagResult.Refused refused)
         {
-            return Refuse(context, refused.Message.Replace("flag provided but not defined: -", "unknown flag: --", StringComparison.Ordinal));
+            string message = refused.Message.Replace("flag provided but not defined: -", "unknown flag: --", StringComparison.Ordinal);
+            return Refuse(context, command?.Name == "setup" ? $"{message}. The options of 'coreutil setup' go behind --" : message);
         }
 
         if (parsed is not GoFlagResult.Parsed { } read)
@@ -150,8 +151,8 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         Command[] beginnings = [.. root.Subcommands.Where(command => !command.Hidden && name.Length > 0 && command.Name.StartsWith(name, StringComparison.Ordinal))];
         if (beginnings.Length > 1)
         {
-            // "for" has meant forget-machine since before forward existed.
-            beginnings = Array.FindAll(beginnings, command => command.Name != "forward");
+            // "for" and "se" have meant forget-machine and secret since before these commands existed.
+            beginnings = Array.FindAll(beginnings, command => command.Name is not ("forward" or "setup"));
         }
 
         return beginnings.Length == 1 ? beginnings[0] : Array.FindAll(beginnings, command => _earlierCommands.Contains(command.Name)) is [var earlier] ? earlier : null;

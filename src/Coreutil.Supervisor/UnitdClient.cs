@@ -149,6 +149,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
                 Lines = query.Since is null ? query.Lines : int.MaxValue,
                 IsFollowing = query.IsFollowing,
                 Since = query.Since,
+                Until = query.Until,
                 IsJson = query.IsJson,
             },
             isRefusalEmpty: true,

@@ -35,6 +35,9 @@ public sealed class CompletionTests : IDisposable
             "fleetctl start --tun|--tunnel", // a global option
             "fleetctl start we|web.service",
             "fleetctl ver|version", // verify has no effect
+            "fleetctl why --app shop pro|proxy@1.service",
+            "fleetctl why proxy@1|proxy@1.service",
+            "fleetctl why --app=pro|--app=proxy@1.service",
             "confd -onet|--onetime",
             "coreos-cloudinit --from-f|--from-file",
         ]);
@@ -51,6 +54,8 @@ public sealed class CompletionTests : IDisposable
         string program = line.Split(' ')[0];
         await File.WriteAllTextAsync(Path.Combine(_directory, $"_{program}"), (await ProgramRun.OfAsync($"completion {shell} {program}")).Output);
         await File.WriteAllTextAsync(Path.Combine(_directory, "web.service"), "");
+        await File.WriteAllTextAsync($"{_directory}/fleetctl", "#!/bin/sh\ncase $3 in 'fleetctl why '*pro*) echo proxy@1.service; esac");
+        File.SetUnixFileMode($"{_directory}/fleetctl", UnixFileMode.UserRead | UnixFileMode.UserExecute);
 
         string completed = await (shell switch
         {
@@ -85,7 +90,7 @@ public sealed class CompletionTests : IDisposable
         {
             RedirectStandardOutput = true,
             WorkingDirectory = _directory,
-            Environment = { ["HOME"] = _directory },
+            Environment = { ["HOME"] = _directory, ["PATH"] = $"/usr/bin:{_directory}" },
         })!;
         return await process.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
     }

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Coreutil.Core.Tasks;
 
 namespace Coreutil.Confd.Watching;
 
@@ -80,37 +81,12 @@ internal sealed class ConfigurationWatch : IDisposable
     }
 
     /// <summary>Returns after the given time, or when a reload is requested. Edits do not shorten the time.</summary>
-    public async Task AskedWithinAsync(TimeSpan limit, CancellationToken cancel)
-    {
-        using var late = new CancellationTokenSource(limit, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        try
-        {
-            await _asked.Reader.ReadAsync(either.Token);
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            // The time has passed without a request.
-            return;
-        }
-    }
+    public Task AskedWithinAsync(TimeSpan limit, CancellationToken cancel) => _asked.Reader.ReadWithinAsync(limit, _time, cancel);
 
     public void Dispose() => _watcher?.Dispose();
 
     /// <summary>Waits for a notification. Returns null if a regular check is due.</summary>
-    private async Task<ConfigurationChange?> NoticeAsync(CancellationToken cancel)
-    {
-        using var late = new CancellationTokenSource(_look, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        try
-        {
-            return await _notices.Reader.ReadAsync(either.Token);
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            return null;
-        }
-    }
+    private Task<ConfigurationChange?> NoticeAsync(CancellationToken cancel) => _notices.Reader.ReadWithinAsync(_look, _time, cancel);
 
     private FileSystemWatcher? TryWatch()
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Threading.Channels;
 using Coreutil.Confd.Resources;
 using Coreutil.Confd.Settings;
+using Coreutil.Core.Tasks;
 
 namespace Coreutil.Confd.Watching;
 
@@ -39,20 +40,8 @@ internal sealed class ResourceGroup(ImmutableArray<ResourceFile> resources, Time
     }
 
     /// <summary>Returns true if there is a change before the time is over.</summary>
-    public async Task<bool> WaitAsync(TimeSpan limit, CancellationToken cancel)
-    {
-        using var late = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        try
-        {
-            await _notices.Reader.ReadAsync(either.Token);
-            return true;
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            return false;
-        }
-    }
+    public async Task<bool> WaitAsync(TimeSpan limit, CancellationToken cancel) =>
+        await _notices.Reader.ReadWithinAsync(limit, time, cancel) is not null;
 
     /// <summary>Returns the changed resources and the given ones, in order of their paths. Later changes belong to the next run.</summary>
     public ImmutableArray<ResourceFile> Take(IEnumerable<ResourceFile> also)

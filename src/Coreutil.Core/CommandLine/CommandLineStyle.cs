@@ -14,6 +14,10 @@ public abstract class CommandLineStyle
 {
     public static CommandLineStyle Modern { get; } = new ModernStyle();
 
+    public HelpOutline? Outline { get; init; }
+
+    public static CommandLineStyle ModernWith(HelpOutline outline) => new ModernStyle { Outline = outline };
+
     /// <summary>Reads <paramref name="arguments"/>, runs the chosen action and returns the exit code.</summary>
     public async Task<int> InvokeAsync(Command root, AppletContext context, IReadOnlyList<string> arguments, CancellationToken cancel) =>
         await CarryOutAsync(root, context, Read(root, context, arguments), cancel);
@@ -57,14 +61,30 @@ public abstract class CommandLineStyle
         string next = command.Subcommands.Count == 0 ? "" : command.Action is null ? "COMMAND" : "[COMMAND]";
         string[] usage = [.. path.Select(part => part.Name), "[options]", next, .. command.Arguments.Select(Placeholder)];
         var inherited = path.SkipLast(1).SelectMany(parent => parent.Options).ToHashSet();
-        var options = Listed.Options(path).OrderBy(inherited.Contains);
+        var options = Listed.Options(path).Where(option => Outline is null || !inherited.Contains(option)).OrderBy(inherited.Contains);
+        List<(string Name, string Heading, (string, string) Row)> entries =
+        [
+            .. Listed.Commands(command).Select(child => (child.Name, "Commands", (child.Name, Listed.Summary(child)))),
+            .. options.Select(one => (one.Name, inherited.Contains(one) ? "Global options" : HeadingOf(one), Describe(one))),
+        ];
         var page = new HelpPage(terminal);
         page.AddText($"{command.Description}\n\nUsage: {string.Join(' ', usage.Where(word => !string.IsNullOrWhiteSpace(word)))}");
         page.AddList("Arguments", command.Arguments.Where(Listed.IsDescribed).Select(argument => (argument.Name, Listed.Summary(argument))));
-        page.AddList("Commands", Listed.Commands(command).Select(child => (child.Name, Listed.Summary(child))));
-        foreach (var section in options.GroupBy(option => inherited.Contains(option) ? "Global options" : HeadingOf(option)))
+        page.AddExamples(Outline?.ExamplesOf(path) ?? []);
+        foreach (var (heading, members) in path.Count == 1 ? Outline?.Groups ?? [] : [])
         {
-            page.AddList(section.Key, section.Select(Describe));
+            page.AddList(heading, members.Select(name => entries.First(entry => entry.Name == name).Row));
+            entries.RemoveAll(entry => members.Contains(entry.Name));
+        }
+
+        foreach (var section in entries.GroupBy(entry => entry.Heading, entry => entry.Row))
+        {
+            page.AddList(section.Key, section);
+        }
+
+        if (Outline is not null && inherited.Any(option => option.Recursive && option is not HelpOption))
+        {
+            page.AddText($"'{root.Name} --help' has the options for all commands.");
         }
 
         return page.ToString();
@@ -92,6 +112,7 @@ public abstract class CommandLineStyle
     protected virtual string? DefaultOf(Option option) => !option.HasDefaultValue ? null : option.GetDefaultValue() switch
     {
         bool isOn => isOn ? "true" : null,
+        TimeSpan => option.HelpName,
         IConvertible value => value.ToString(CultureInfo.InvariantCulture),
         _ => null,
     };

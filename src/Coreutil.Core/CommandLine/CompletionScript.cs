@@ -10,22 +10,31 @@ namespace Coreutil.Core.CommandLine;
 /// </summary>
 public static class CompletionScript
 {
+    /// <summary>A program with this hidden command gets the line up to the cursor, and prints further words.</summary>
+    public const string LiveCommand = "x-complete";
+
     public static ImmutableArray<string> Shells { get; } = ["bash", "zsh", "fish"];
 
     /// <summary>The script for one of <see cref="Shells"/>. Null for any other shell.</summary>
     public static string? For(string shell, string program, Command root)
     {
         Place[] places = [.. Places(program, [root])];
+
+        // The variables keep ssh from asking questions on the terminal.
+        string? live = root.Subcommands.Any(command => command.Name == LiveCommand)
+            ? $"env SSH_ASKPASS=false SSH_ASKPASS_REQUIRE=force {program} {LiveCommand} </dev/null 2>/dev/null --"
+            : null;
         return shell switch
         {
-            "bash" => Bash(program, places),
-            "zsh" => Zsh(program, places),
-            "fish" => Fish(program, places),
+            "bash" => Bash(program, places, live ?? ":"),
+            "zsh" => Zsh(program, places, live ?? ":"),
+            "fish" => Fish(program, places, live is null ? "" : $" -a '({live} (commandline -cp))'"),
             _ => null,
         };
     }
 
-    private static string Bash(string program, Place[] places) =>
+    // bash replaces only the part of a word from its last @ or colon on, which is $2.
+    private static string Bash(string program, Place[] places, string live) =>
         $$"""
         _{{program}}() {
           local word place={{program}} option='' last=${COMP_WORDS[COMP_CWORD]#=}
@@ -37,13 +46,17 @@ public static class CompletionScript
             [[ $last == -[a-z]?* ]] && last=-$last
           fi
           mapfile -t COMPREPLY < <(compgen -W "${offers[*]}" -- "$last")
+          (( ${#offers[@]} )) && return
+          local line=${COMP_LINE:0:COMP_POINT}
+          last=${line##*[ =]}
+          for word in $({{live}} "$line"); do COMPREPLY+=("${word#"${last%"$2"}"}"); done
         }
         complete -o default -F _{{program}} {{program}}
 
         """;
 
     // The last line lets the script work both as a file in fpath and with eval.
-    private static string Zsh(string program, Place[] places) =>
+    private static string Zsh(string program, Place[] places, string live) =>
         $$"""
         #compdef {{program}}
         _{{program}}() {
@@ -56,7 +69,7 @@ public static class CompletionScript
             offers=("${flags[@]}")
             [[ $PREFIX == -[a-z]?* ]] && PREFIX=-$PREFIX
           fi
-          _describe {{program}} offers || _files
+          _describe {{program}} offers || compadd -- $({{live}} "${words[1,CURRENT]}") || _files
         }
         if [[ $funcstack[1] == _{{program}} ]]; then _{{program}} "$@"; else compdef _{{program}} {{program}}; fi
 
@@ -88,10 +101,11 @@ public static class CompletionScript
         string List(IEnumerable<Word> words) => string.Join(' ', words.Select(format));
     }
 
-    private static string Fish(string program, Place[] places)
+    private static string Fish(string program, Place[] places, string live)
     {
         var lines = places.SelectMany(place => place.Words.Select(word => $"-f -a {word.Name} -d {ShellWord.Quote(word.Summary)}")
-            .Concat(place.Options.Select(FishOption))
+            .Concat(place.Options.Select(option => FishOption(option, live)))
+            .Concat(live.Length > 0 && place.Command.Arguments.Count > 0 ? [live] : [])
             // Go's flags may have one dash. fish finds such a word inside the names with two dashes.
             .Append($"-n 'commandline -ct | string match -qr ^-[a-z].' -a '{string.Join(' ', place.Flags.Select(flag => flag.Name))}'")
             .Select(offer => $"complete -c {program} -n '__{program}_is_at {place.Name}' {offer}\n"));
@@ -115,11 +129,11 @@ public static class CompletionScript
             """;
     }
 
-    private static string FishOption(Option option)
+    private static string FishOption(Option option, string live)
     {
         string names = string.Join(' ', GoFlags.Names(option).Select(name => name.Length == 1 ? $"-s {name}" : $"-l {name}"));
         string choices = string.Join(' ', Choices(option).Select(choice => choice.Name));
-        string value = GoFlags.IsBoolean(option) ? "" : choices.Length > 0 ? $" -x -a '{choices}'" : " -r -F";
+        string value = GoFlags.IsBoolean(option) ? "" : choices.Length > 0 ? $" -x -a '{choices}'" : $" -r -F{live}";
         return $"{names}{value} -d {ShellWord.Quote(Listed.Summary(option))}";
     }
 

@@ -34,5 +34,12 @@ public sealed class HelpPage(Terminal? terminal)
         }
     }
 
+    /// <summary>A broken line ends with a backslash, so that a user can still copy it.</summary>
+    public void AddExamples(string[] lines)
+    {
+        var examples = lines.Select(line => string.Join(" \\\n    ", TextWidth.Break(line, _terminal.Columns - @"     \".Length)));
+        _parts.AddRange(lines.Length == 0 ? [] : [$"{_terminal.Bold("Examples:")}\n  {string.Join("\n  ", examples)}\n"]);
+    }
+
     public override string ToString() => string.Join('\n', _parts);
 }

@@ -30,6 +30,8 @@ public sealed class TextFile
     /// <summary>The file is in UTF-16, and has half a character. No editor saves that, so the file was cut off or damaged.</summary>
     public bool IsDamaged { get; private init; }
 
+    public TextFile Edit(Func<string, string> change) => new(change(WithOwnLineEnds)) { Warning = Warning, IsDamaged = IsDamaged };
+
     /// <inheritdoc cref="InputBytes.Read"/>
     public static TextFile Read(string path, int limit = SettingsLimit) => Decode(InputBytes.Read(path, limit), path);
 

@@ -1,3 +1,5 @@
+using Coreutil.Core.Linux;
+
 namespace Coreutil.Core.ServiceManager;
 
 /// <summary>Identifies the current boot of a machine.</summary>
@@ -20,15 +22,5 @@ public static class BootIdentity
     /// </summary>
     public static string Read(uint softReboots) => softReboots == 0 ? Read() : $"{Read()}:{softReboots}";
 
-    private static string TryRead(string path)
-    {
-        try
-        {
-            return File.ReadAllText(path);
-        }
-        catch (Exception hidden) when (hidden is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+    private static string TryRead(string path) => SmallFile.TryReadText(path) ?? "";
 }

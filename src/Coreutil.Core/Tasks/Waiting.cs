@@ -1,3 +1,5 @@
+using System.Threading.Channels;
+
 namespace Coreutil.Core.Tasks;
 
 /// <summary>
@@ -31,6 +33,22 @@ public static class Waiting
     /// </summary>
     public static TaskCompletionSource NewSignal() =>
         new(SynchronizationContext.Current is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
+
+    /// <summary>Returns null if no item arrives in time.</summary>
+    public static async Task<T?> ReadWithinAsync<T>(this ChannelReader<T> from, TimeSpan limit, TimeProvider time, CancellationToken cancel)
+        where T : struct
+    {
+        using var late = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
+        {
+            return await from.ReadAsync(either.Token);
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Waits for the end of a task and ignores its result.</summary>
     public static async Task EndAsync(this Task task) =>

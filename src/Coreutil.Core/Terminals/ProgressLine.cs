@@ -12,6 +12,9 @@ public sealed class ProgressLine(TextWriter screen, int columns, TimeProvider ti
     private bool _isShown;
     private bool _isInsideLine;
 
+    /// <summary>Changes the text of each step before it is shown.</summary>
+    public Func<string, string> Reword { get; set; } = text => text;
+
     /// <summary>Shows a step until the result is disposed. A timer calls <paramref name="describe"/> for the present text.</summary>
     public IDisposable Begin(Func<string> describe)
     {
@@ -43,7 +46,7 @@ public sealed class ProgressLine(TextWriter screen, int columns, TimeProvider ti
             {
                 string others = _steps.Count > 1 ? $", and {_steps.Count - 1} more" : "";
                 string text = string.Create(CultureInfo.InvariantCulture, $"[{(int)time.GetElapsedTime(step.Start).TotalSeconds}s] {step.Describe()}{others}");
-                Replace(TextWidth.Shorten(text, columns - 1));
+                Replace(TextWidth.Shorten(Reword(text), columns - 1));
             }
         }
     }

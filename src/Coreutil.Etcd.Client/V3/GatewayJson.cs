@@ -1,6 +1,6 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 
@@ -17,13 +17,7 @@ internal static class GatewayJson
             return "{}";
         }
 
-        var buffer = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(buffer))
-        {
-            ProtoJsonWriter.Write(writer, message);
-        }
-
-        return Encoding.UTF8.GetString(buffer.WrittenSpan);
+        return Encoding.UTF8.GetString(JsonWriting.Collect(writer => ProtoJsonWriter.Write(writer, message)));
     }
 
     /// <summary>Reads a plain answer, or a line of a stream, which wraps its message or its error.</summary>

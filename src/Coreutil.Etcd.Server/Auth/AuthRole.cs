@@ -67,7 +67,7 @@ internal sealed record AuthRole(string Name, AuthPermissions Permissions)
             return;
         }
 
-        Member.WriteUrls(writer, name, texts);
+        writer.WriteStrings(name, texts);
     }
 
     private void Write(Utf8JsonWriter writer, ImmutableArray<RangeGrant> ranges)

@@ -26,7 +26,7 @@ internal sealed record MembershipRecord(RequestOrigin Origin, MembershipChangeKi
         byte[] urls = EtcdJson.Write(writer =>
         {
             writer.WriteStartObject();
-            Etcd.Api.Member.WriteUrls(writer, "peerURLs", PeerUrls);
+            writer.WriteStrings("peerURLs", PeerUrls);
             writer.WriteEndObject();
         });
         byte[] context = new byte[RequestOrigin.Size + urls.Length];

@@ -185,7 +185,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
             AtomicFile.Write(ClusterFile(_config), EtcdJson.Write(writer =>
             {
                 writer.WriteStartObject();
-                Member.WriteUrls(writer, "PeerURLs", found);
+                writer.WriteStrings("PeerURLs", found);
                 writer.WriteEndObject();
             }));
         }

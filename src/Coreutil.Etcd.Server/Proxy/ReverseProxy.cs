@@ -296,7 +296,7 @@ internal sealed partial class ReverseProxy(
         context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
         {
             writer.WriteStartObject();
-            Member.WriteUrls(writer, "endpoints", endpoints.Available);
+            writer.WriteStrings("endpoints", endpoints.Available);
             writer.WriteEndObject();
         }, endsLine: true));
 

@@ -76,7 +76,7 @@ internal static class ClusterRecords
         bool isPromoted = learner is not null && change.Kind == MembershipChangeKind.AddVoter;
         string attributes = AttributesJson(writer =>
         {
-            Member.WriteUrls(writer, "peerURLs", isPromoted ? learner!.PeerUrls : change.PeerUrls);
+            writer.WriteStrings("peerURLs", isPromoted ? learner!.PeerUrls : change.PeerUrls);
             if (change.Kind == MembershipChangeKind.AddLearner || (learner is not null && !isPromoted))
             {
                 writer.WriteBoolean(LearnerMark, true);
@@ -164,7 +164,7 @@ internal static class ClusterRecords
     private static string AttributesJson(Member self, ReadableFormats formats) => AttributesJson(writer =>
     {
         writer.WriteString("name"u8, self.Name);
-        Member.WriteUrls(writer, "clientURLs", self.ClientUrls);
+        writer.WriteStrings("clientURLs", self.ClientUrls);
         formats.WriteTo(writer);
     });
 

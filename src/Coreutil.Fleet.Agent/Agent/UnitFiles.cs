@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Previews;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
 
@@ -28,11 +30,15 @@ public sealed class UnitFiles(
     /// <summary>Null in a simulation without data.</summary>
     public DataKeeper? Data { get; init; }
 
+    /// <summary>Null in a simulation.</summary>
+    public PreviewData? Previews { get; init; }
+
     /// <summary>Removes the tasks that must wait, because a unit lacks something. A stop that a user wants does not wait.</summary>
     /// <param name="wake">Called when a unit has got what it waited for.</param>
     public async Task<ImmutableArray<AgentTask>> PostponeAsync(
         ImmutableArray<AgentTask> tasks, Assignment orders, TaskFailures failures, Action wake, CancellationToken cancel)
     {
+        Previews?.Orders = orders;
         if (Data is not null)
         {
             await failures.TryAsync(new("follow the tasks for data"), () => Data.FollowAsync(orders, wake, cancel));
@@ -74,7 +80,7 @@ public sealed class UnitFiles(
     }
 
     /// <summary>Returns the file of a load that was not postponed, as the unit manager gets it.</summary>
-    public string Of(AgentTask.Load load)
+    public async Task<string> PrepareAsync(AgentTask.Load load, CancellationToken cancel)
     {
         string text = _texts[load.Hash];
         var settings = SettingsOf(load.UnitName, text);
@@ -84,6 +90,13 @@ public sealed class UnitFiles(
         }
 
         var paths = supplies.PathsOf(load.UnitName, settings, permits.PermitOf(load.UnitName));
+        await (Previews?.PrepareAsync(UnitPlaces.Of(load.UnitName, text, paths.Container?.Volumes ?? []), cancel) ?? Task.CompletedTask);
+        if (settings.ImageVolumes is { Life: VolumeLife.OneRun } nameless && Previews?.IsOfPreview(load.UnitName) == true)
+        {
+            // The preview's end could not find these volumes.
+            settings = settings with { ImageVolumes = nameless with { Life = VolumeLife.Discard } };
+        }
+
         return LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) });
     }
 

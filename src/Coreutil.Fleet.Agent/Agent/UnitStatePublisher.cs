@@ -209,13 +209,8 @@ public sealed class UnitStatePublisher(
 
     private async Task WaitForManagerAsync(CancellationToken cancel)
     {
-        try
+        if (!await ExpectedFailure.TryAsync(manager.WaitForChangeAsync(_patrol, cancel), TellFailure))
         {
-            await manager.WaitForChangeAsync(_patrol, cancel);
-        }
-        catch (Exception failure) when (ExpectedFailure.Is(failure))
-        {
-            TellFailure(failure.Message);
             await Task.Delay(_longestPause, time, cancel);
         }
     }

@@ -222,18 +222,9 @@ public sealed class UnitStops(
         return interrupted;
     }
 
-    private async Task TryClearLaunchedAsync(string name, CancellationToken cancel)
-    {
-        try
-        {
-            await publisher.ClearLaunchedAsync(name, cancel);
-        }
-        catch (Exception failure) when (ExpectedFailure.Is(failure))
-        {
-            // A purge must stop units even if the store is unreachable. The key then expires, or RegistryCare removes it.
-            log.TaskFailed($"heartbeat of Unit({name})", failure.Message);
-        }
-    }
+    /// <summary>A purge must stop units even if the store is unreachable. The key then expires, or RegistryCare removes it.</summary>
+    private Task<bool> TryClearLaunchedAsync(string name, CancellationToken cancel) =>
+        ExpectedFailure.TryAsync(publisher.ClearLaunchedAsync(name, cancel), why => log.TaskFailed($"heartbeat of Unit({name})", why));
 
     private ImmutableArray<string> DependentsOf(string name) =>
         Dependents.Of(name, units.Current.Select(unit => (unit.Key, unit.Value.Needs)));

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using Coreutil.Core.Files;
 using SharpCompress.Compressors.BZip2;
 using SharpCompress.Compressors.Xz;
 using SharpCompress.Compressors.ZStandard;

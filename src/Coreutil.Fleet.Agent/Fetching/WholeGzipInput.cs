@@ -1,3 +1,5 @@
+using Coreutil.Core.Files;
+
 namespace Coreutil.Fleet.Fetching;
 
 /// <summary>

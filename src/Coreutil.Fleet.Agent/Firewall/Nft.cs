@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
@@ -98,20 +97,10 @@ public sealed class Nft : INftables
     /// <summary>The PATH of <c>su</c> or cron lacks /usr/sbin.</summary>
     private static string? FindProgram() => ProgramPath.TryFind("nft") ?? (File.Exists("/usr/sbin/nft") ? "/usr/sbin/nft" : null);
 
-    private static Process Start(string[] arguments)
+    private static Process Start(string[] arguments) => new ProcessStartInfo(FindProgram() ?? throw new IOException(Missing), arguments)
     {
-        try
-        {
-            return Process.Start(new ProcessStartInfo(FindProgram() ?? throw new IOException(Missing), arguments)
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-        }
-        catch (Win32Exception failure)
-        {
-            throw new IOException($"cannot run nft: {failure.Message}", failure);
-        }
-    }
+        RedirectStandardInput = true,
+        RedirectStandardOutput = true,
+        RedirectStandardError = true,
+    }.Start(failure => new IOException($"cannot run nft: {failure.Message}", failure));
 }

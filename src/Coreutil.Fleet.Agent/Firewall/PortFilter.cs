@@ -78,14 +78,7 @@ public sealed partial class PortFilter(
     /// <summary>Removes the table of a machine that has no units left. The loop must have ended.</summary>
     public async Task StopAsync(CancellationToken cancel)
     {
-        try
-        {
-            await RemoveAsync(cancel);
-        }
-        catch (Exception failure) when (ExpectedFailure.Is(failure))
-        {
-            LogFailed(log, failure.Message);
-        }
+        await ExpectedFailure.TryAsync(RemoveAsync(cancel), reason => LogFailed(log, reason));
     }
 
     /// <summary>A host may run several nodes.</summary>

@@ -131,6 +131,8 @@ internal sealed class DeploymentPlanner
             NewSecrets = first.Length > 0 ? first : null,
             Files = files.ToDictionary(file => file.Key, file => file.Value.Hash),
             App = Scope.App,
+            Commit = _request.Commit,
+            Message = _request.Message,
             Removals = Scope.Removals,
             Reservation = Intent.Needs,
         };

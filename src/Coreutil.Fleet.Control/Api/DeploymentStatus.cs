@@ -37,7 +37,7 @@ public static class DeploymentStatus
         return status with
         {
             Current = deployment.Batch is [var first, ..] ? StepOf(first) : null,
-            Waiting = waiting ?? "the engine observes the present batch",
+            Waiting = waiting ?? "the new instances must stay healthy for a while",
         };
     }
 

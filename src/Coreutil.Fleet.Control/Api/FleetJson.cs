@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
@@ -154,13 +153,7 @@ public static class FleetJson
         json.WriteString("summary", report.Summary);
         WriteText(json, "failure", report.Failure);
         WriteText(json, "stop", report.Stop);
-        json.WriteStartArray("dependents");
-        foreach (string unit in report.Dependents)
-        {
-            json.WriteStringValue(unit);
-        }
-
-        json.WriteEndArray();
+        json.WriteStrings("dependents", report.Dependents);
         json.WriteStartArray("machines");
         foreach (var machine in report.Machines)
         {
@@ -313,16 +306,7 @@ public static class FleetJson
         }
     }
 
-    private static byte[] Write(Action<Utf8JsonWriter> write)
-    {
-        var buffer = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(buffer, _options))
-        {
-            write(json);
-        }
-
-        return buffer.WrittenSpan.ToArray();
-    }
+    private static byte[] Write(Action<Utf8JsonWriter> write) => JsonWriting.Collect(write, _options).ToArray();
 }
 
 /// <summary>The body of a request that creates or changes a unit. Members that the client left out are null.</summary>

@@ -43,6 +43,9 @@ public interface IOperationsApi
 
     Task<AppEntry[]> ListAppsAsync(CancellationToken cancel);
 
+    /// <summary>Begins the removal of a preview. A repeated request tells how far that has come.</summary>
+    Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel);
+
     /// <summary>Returns who has changed what, newest first.</summary>
     Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel);
 
@@ -112,9 +115,19 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
 
     /// <summary>Asks for <see cref="Deployment.Texts"/>.</summary>
     public bool WithTexts { get; init; }
+
+    /// <summary>The <see cref="Preview.Lifetime"/>. Zero makes the application permanent, and null leaves it as it is.</summary>
+    public TimeSpan? Expire { get; init; }
+
+    public string? Commit { get; init; }
+
+    public string? Message { get; init; }
 }
 
-public sealed record AppEntry(string Name, ImmutableArray<string> Units);
+public sealed record AppEntry(string Name, ImmutableArray<string> Units, Preview? Preview = null);
+
+/// <param name="Warnings">Names each machine that has not deleted its data yet.</param>
+public sealed record PreviewEnd(bool IsRemoved, string[] Warnings);
 
 /// <param name="Waiting">The reason why the deployment does not continue at present.</param>
 /// <param name="Revision">The revision of the plan that the progress refers to.</param>
@@ -144,6 +157,7 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(AdmissionRequest))]
 [JsonSerializable(typeof(Verdict))]
 [JsonSerializable(typeof(AppEntry[]))]
+[JsonSerializable(typeof(PreviewEnd))]
 [JsonSerializable(typeof(ClusterEvent[]))]
 [JsonSerializable(typeof(DeployStatus))]
 [JsonSerializable(typeof(MoveReport))]

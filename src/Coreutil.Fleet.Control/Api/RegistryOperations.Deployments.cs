@@ -20,19 +20,26 @@ public sealed partial class RegistryOperations
         ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length), ErrorCode.TooMany);
         bool hasBoth = !request.Files.IsEmpty && request.Secret is not null;
         ThrowIfRefused(hasBoth ? "a deployment changes either files or a secret" : null, ErrorCode.Invalid);
+        bool isWordy = request.Message?.Length > DeployPlan.MaxMessage || request.Commit?.Length > DeployPlan.MaxMessage;
+        ThrowIfRefused(isWordy ? $"a message or commit may have {DeployPlan.MaxMessage} characters" : null, ErrorCode.Invalid);
         var given = await ReadFilesAsync(request.Files, cancel);
         await ReplicateAsync(request.IsDryRun ? [] : given.Values, cancel);
         return await PassAsync(request.IsDryRun, Prepare, cancel);
 
         Change<Deployment> Prepare(RegistrySnapshot snapshot)
         {
+            if (!request.IsDryRun && snapshot.FindPreview(request.App) is { IsActive: false } ending)
+            {
+                throw Busy(EndOf(ending));
+            }
+
             var planner = new DeploymentPlanner(request, given, SecretsOf(request, snapshot), snapshot);
             return new(planner.Intent, async limit =>
             {
                 var verdict = request.Secret is null
                     ? await JudgeAsync(planner.Scope.Proposal, limit)
                     : await SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, limit);
-                var deployment = planner.Plan(verdict, time.GetUtcNow(), Requester.Name);
+                var deployment = await RenewAsync(planner.Plan(verdict, time.GetUtcNow(), Requester.Name), request, planner, limit);
                 return request.IsDryRun ? deployment : await BeginAsync(deployment, planner, limit);
             });
         }
@@ -45,14 +52,6 @@ public sealed partial class RegistryOperations
         var snapshot = await read(cancel);
         return DeploymentPlanner.TextsOf(Find(snapshot, number).Plan, [], snapshot);
     }
-
-    public async Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) =>
-    [
-        .. from job in (await read(cancel)).Jobs.Values
-           where job.App is not null
-           group job.Name by job.App! into units
-           select new AppEntry(units.Key, [.. units]),
-    ];
 
     public async Task<DeployStatus> ReadDeploymentAsync(int number, CancellationToken cancel)
     {

@@ -93,6 +93,10 @@ public sealed record UnitRow(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Cause { get; init; }
 
+    /// <summary>An operation starts or stops the unit at present, so it is no fault if it does not run.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsChanging { get; init; }
+
     /// <summary>A unit that runs without being wanted, such as the service of a socket, must not make up for a wanted one that is down.</summary>
     public bool CountsAs(string state) => (State == Standby ? Running : State) == state && (IsWanted || state != Running);
 }

@@ -23,14 +23,7 @@ public sealed partial class EventRecorder(
         for (; ; )
         {
             long seen = registry.Version;
-            try
-            {
-                await RecordAsync(cancel);
-            }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                NotRecorded(log, failure.Message);
-            }
+            await ExpectedFailure.TryAsync(RecordAsync(cancel), reason => NotRecorded(log, reason));
 
             // A large or busy leader records less often, so that its engine keeps the processor.
             await Task.Delay(_pause + (_surveyTime * 10), time, cancel);

@@ -21,15 +21,9 @@ public sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKeys
         for (; ; )
         {
             long seen = registry.Version;
-            try
-            {
-                await RecordAsync(cancel);
-            }
-            catch (Exception failure) when (ExpectedFailure.Is(failure))
-            {
-                // The heartbeats log the failures of etcd, and the next pass writes the same records.
-            }
 
+            // The heartbeats log the failures of etcd, and the next pass writes the same records.
+            await ExpectedFailure.TryAsync(RecordAsync(cancel));
             await Task.Delay(_pause, time, cancel);
             await registry.WaitForChangeAsync(seen, _patrol, cancel);
         }

@@ -24,16 +24,8 @@ public sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys
     /// <summary>Returns the machine ID for each member ID.</summary>
     public async Task<Dictionary<string, string>> ReadAsync(CancellationToken cancel)
     {
-        try
-        {
-            var listed = await keys.GetAsync(paths.Members, new(IsRecursive: true), cancel);
-            var records = listed.Node.Nodes.IsDefault ? [] : listed.Node.Nodes;
-            return records.ToDictionary(key => Path.GetFileName(key.Key), key => key.Value ?? "", StringComparer.Ordinal);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return [];
-        }
+        var records = SingleKeys.FilesOf(await keys.FindAsync(paths.Members, new(IsRecursive: true), cancel));
+        return records.ToDictionary(key => Path.GetFileName(key.Key), key => key.Value ?? "", StringComparer.Ordinal);
     }
 
     /// <summary>Keeps the key of this machine, from its registration on.</summary>

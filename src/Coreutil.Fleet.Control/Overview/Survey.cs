@@ -78,10 +78,16 @@ public static class Survey
     private static UnitRow WithJob(UnitRow row, Job job, RegistrySnapshot snapshot) => row with
     {
         App = job.App ?? "",
+        IsChanging = row.State is UnitRow.Pending or UnitRow.Starting or UnitRow.Stopping or UnitRow.Unready or UnitRow.Inactive
+            && IsChanging(job, snapshot),
         Warning = string.Join("; ", UnitWarnings.Of(job, snapshot)),
         Data = string.Join(", ", job.Requirements.Data.Where(data => !data.IsLink && data.Place.IsLasting).Select(data => data.Place)),
         Image = job.Application.Image?.Describe() ?? "",
     };
+
+    private static bool IsChanging(Job job, RegistrySnapshot snapshot) =>
+        job.IsExtra || snapshot.Move?.Units.Contains(job.Name) == true
+        || snapshot.OpenDeployments.Any(deployment => deployment.Batch.Any(step => step.Unit == job.Name));
 
     private static ImmutableArray<UnitRow> WithReasons(ImmutableArray<UnitRow> rows, RegistrySnapshot snapshot)
     {
@@ -92,8 +98,10 @@ public static class Survey
         return [.. rows.Select(row => row.State == UnitRow.Pending ? Explain(row) : row)];
 
         UnitRow Explain(UnitRow row) => reasons.TryGetValue(row.Name, out string? reason)
-            ? row with { Detail = reason, Cause = Schedule.WhyNowhere(state.Jobs[row.Name], state, board, isShort: true) }
+            ? row with { IsChanging = false, Detail = reason, Cause = CauseOf(state.Jobs[row.Name]) }
             : row with { Cause = state.Jobs[row.Name].IsGlobal ? row.Detail : "not scheduled yet" };
+
+        string? CauseOf(Job job) => Schedule.WhyNowhere(job, state, board, isShort: true);
     }
 
     private static MachineRow MachineOf(RegistrySnapshot snapshot, string id, UnitRow[] units)

@@ -38,7 +38,7 @@ internal static class Claims
 
         // The deployments of one application share a history, in which a rollback must find their order.
         bool hasHistory = secrets.Length == 0 || proposal.Changed.Count > 0;
-        List<Claim> claims = hasHistory ? [new(app is null ? "history without --app" : $"application {app}")] : [];
+        List<Claim> claims = hasHistory ? [new(app is null ? "history without --app" : Application(app))] : [];
         claims.AddRange(secrets.Select(one => Secret(one.Name, isChanged: one != before.CurrentSecret(one.Name))));
         var after = proposal.UnitsAfter;
         foreach (string name in proposal.Changed.Select(job => job.Name).Concat(proposal.Removed))
@@ -109,6 +109,8 @@ internal static class Claims
 
         return Reservation.Of(claims);
     }
+
+    public static string Application(string app) => $"application {app}";
 
     public static Reservation OfDrain(IEnumerable<string> machineIds) => Reservation.Of(machineIds.Select(id => Machine(id, "drain")));
 

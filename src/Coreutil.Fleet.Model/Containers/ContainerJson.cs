@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Coreutil.Etcd.Api;
 
 namespace Coreutil.Fleet.Containers;
 
@@ -40,13 +41,7 @@ public static class ContainerJson
         json.WriteEndArray();
         if (!container.ImageVolumes.IsEmpty)
         {
-            json.WriteStartArray("imageVolumes");
-            foreach (string volume in container.ImageVolumes)
-            {
-                json.WriteStringValue(volume);
-            }
-
-            json.WriteEndArray();
+            json.WriteStrings("imageVolumes", container.ImageVolumes);
         }
 
         json.WriteEndObject();

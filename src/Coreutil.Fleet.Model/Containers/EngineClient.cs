@@ -21,6 +21,12 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
 
     public IReadOnlyDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>The working directory. Empty for the present one.</summary>
+    public string Directory { get; init; } = "";
+
+    /// <summary>Gets each line of the errors at once.</summary>
+    public TextWriter Log { get; init; } = TextWriter.Null;
+
     public TimeSpan Timeout { get; private init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>Returns the client with time for a whole image.</summary>
@@ -30,17 +36,7 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
         new(engine, engine == ContainerEngine.Podman ? ["podman"] : ["docker", "-H", $"unix://{dockerEndpoint.LocalPath}"]);
 
     /// <summary>Returns the client with the full path of its program, or null if that is not installed.</summary>
-    public EngineClient? Locate()
-    {
-        try
-        {
-            return this with { Command = Command.SetItem(0, ProgramPath.Find(Command[0])) };
-        }
-        catch (Win32Exception)
-        {
-            return null;
-        }
-    }
+    public EngineClient? Locate() => ProgramPath.TryFind(Command[0]) is { } path ? this with { Command = Command.SetItem(0, path) } : null;
 
     /// <summary>Returns the lines of the output.</summary>
     /// <exception cref="EngineException">The command has failed.</exception>
@@ -61,7 +57,7 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
         using var ending = limit.Token.Register(process.Kill);
         using var errors = process.StandardError;
         using var output = process.StandardOutput;
-        var reason = errors.ReadToEndAsync(limit.Token);
+        var reason = RelayAsync(errors, limit.Token);
         var exchanged = exchange(process, limit.Token);
         await exchanged.EndAsync();
         await process.StandardInput.BaseStream.DisposeAsync();
@@ -75,12 +71,25 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
 
         if (process.ExitCode != 0)
         {
-            string last = (await reason).Split('\n').LastOrDefault(line => line.Any(char.IsLetter), $"exit code {process.ExitCode}");
+            string last = await reason ?? $"exit code {process.ExitCode}";
             string shown = PlainText.Of(string.Concat(last.Trim().TrimEnd('.').Take(LongestReason)));
             throw new EngineException($"{Engine} says \"{shown}\"", exchanged.Exception?.InnerException);
         }
 
         await exchanged;
+    }
+
+    /// <summary>Copies a stream to <see cref="Log"/>, and returns its last line with words.</summary>
+    public async Task<string?> RelayAsync(StreamReader output, CancellationToken cancel)
+    {
+        string? last = null;
+        while (await output.ReadLineAsync(cancel) is { } line)
+        {
+            await Log.WriteLineAsync(line);
+            last = line.Any(char.IsLetter) ? line : last;
+        }
+
+        return last;
     }
 
     /// <exception cref="Win32Exception">The program is missing.</exception>
@@ -96,6 +105,7 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
         try
         {
             var start = StartInfoOf(Command[0], [.. Command[1..], .. arguments]);
+            start.WorkingDirectory = Directory;
             start.RedirectStandardInput = true;
             start.RedirectStandardOutput = true;
             foreach (var (name, value) in Environment)

@@ -18,6 +18,7 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         ["machines", var id, var part] => id == worker.Id && MayWriteMachine(part, value),
         ["states", var unit, var id] => id == worker.Id && (value is null || (Has(unit) && HasOwnEndpoint(unit, value))),
         ["x-supplies", _, var id] => id == worker.Id,
+        ["x-previews", var preview, "holders", var id] => id == worker.Id && (value is null || read(paths.Preview(preview)) is not null),
         ["job", var unit, "job-state"] => value is null ? prevValue == worker.Id : value == worker.Id && Has(unit),
         ["job", var unit, "x-runs"] => value is not null && Has(unit),
         ["state", var unit] => Has(unit) || (value is null && read(key) is null),

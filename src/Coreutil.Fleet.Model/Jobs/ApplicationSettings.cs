@@ -40,7 +40,7 @@ public sealed record ApplicationSettings
     public PinnedImage? Image { get; init; }
 
     /// <summary>Null unless the unit comes from a <c>.container</c> file.</summary>
-    public ImageVolumes? ImageVolumes { get; private init; }
+    public ImageVolumes? ImageVolumes { get; init; }
 
     public bool KeepsImageVolumes => ImageVolumes?.Life == VolumeLife.Keep;
 

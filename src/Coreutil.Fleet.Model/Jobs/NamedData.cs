@@ -37,7 +37,7 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
         }
 
         var volumes = (container?.Volumes ?? []).Where(volume => volume is { IsRelative: false, Source.Length: > 0 });
-        return [.. ReadStateDirectories(unit, file).Concat(volumes.Select(OfVolume)).Distinct()];
+        return [.. ReadDirectories(unit, file, "StateDirectory", "/var/lib").Concat(volumes.Select(OfVolume)).Distinct()];
     }
 
     /// <summary>Returns the paths of the machine that a service's file makes writable, but that no backup covers.</summary>
@@ -52,16 +52,17 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
            select Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)),
     ];
 
-    private static IEnumerable<NamedData> ReadStateDirectories(string unit, UnitFile file)
+    /// <summary>Reads <c>StateDirectory=</c> or one of its like, whose directories lie below <paramref name="root"/>.</summary>
+    public static IEnumerable<NamedData> ReadDirectories(string unit, UnitFile file, string setting, string root)
     {
-        foreach (var word in file.ListValues("Service", "StateDirectory").SelectMany(line => UnitWords.Split(line) ?? []))
+        foreach (var word in file.ListValues("Service", setting).SelectMany(line => UnitWords.Split(line) ?? []))
         {
             foreach (var (index, written) in Specifiers.Expand(word.Text, unit, _anyMachine).Split(':').Take(2).Index())
             {
                 string path = string.Join('/', written.Split('/').Where(part => part is not ("" or ".")));
                 if (path.Length > 0)
                 {
-                    yield return new("StateDirectory", path, new(DataKind.StateDirectory, path)) { IsLink = index == 1 };
+                    yield return new(setting, path, DataPlace.OfPath($"{root}/{path}")) { IsLink = index == 1 };
                 }
             }
         }
@@ -145,7 +146,7 @@ public sealed record DataPlace(DataKind Kind, string Name)
 
     public override string ToString() => Key;
 
-    internal static DataPlace OfPath(string path)
+    public static DataPlace OfPath(string path)
     {
         string? root = Array.Find(_stateRoots, one => path.StartsWith(one, StringComparison.Ordinal));
         return root is null ? new(DataKind.Path, path) : new(DataKind.StateDirectory, path[root.Length..]);

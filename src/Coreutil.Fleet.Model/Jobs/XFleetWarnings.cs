@@ -117,7 +117,7 @@ public static class XFleetWarnings
     private static string DescribeUnknown(UnitOption option)
     {
         string bare = WithoutOldPrefix(option.Name);
-        string? meant = ((string[])[option.Name, bare, $"Machine{bare}"])
+        string? meant = ((string[])[bare == "Replicas" ? "Instances" : option.Name, bare, $"Machine{bare}"])
             .Select(name => Spelling.Nearest(name, XFleetTable.Names)).FirstOrDefault(name => name is not null);
         if (meant is not null)
         {

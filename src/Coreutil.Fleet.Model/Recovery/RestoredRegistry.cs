@@ -85,6 +85,12 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         string[] lineage = [RandomNumberGenerator.GetHexString(SnapshotOwner.IdLength, lowercase: true), .. _snapshot.Lineage];
         await keys.SetAsync(layout.Lineage, string.Join(' ', lineage), new(), cancel);
 
+        // A user may have prolonged a preview after the backup, or made it permanent.
+        foreach (var preview in _snapshot.Previews.Values)
+        {
+            await keys.SetAsync(layout.Preview(preview.Id), OperationJson.WritePreview(preview with { Deadline = null }), new(), cancel);
+        }
+
         // They may have ended after the backup, and must not run again.
         await DeleteAsync(layout.Operations, cancel);
         foreach (var record in _snapshot.Backups.Values.Where(record => record.Run?.HasReached(DataAction.Switch) == false))

@@ -27,6 +27,9 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
 
     /// <summary>The machine must reboot if it has this <see cref="RebootMark.Instance"/>.</summary>
     public string? Reboot { get; init; }
+
+    /// <summary>The <see cref="Records.Preview.Id"/> of each unit that belongs to a preview.</summary>
+    public ImmutableDictionary<string, string> Previews { get; init; } = ImmutableDictionary<string, string>.Empty;
 }
 
 /// <summary>A unit that should be on a machine, with the hash of its unit file.</summary>

@@ -27,6 +27,9 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     /// <summary>In the answer to a request: sentences about the units that keep their file or their state.</summary>
     public string[]? Remarks { get; init; }
 
+    /// <summary>In the answer to a request: the end of the application, if it is a preview.</summary>
+    public DateTimeOffset? Expires { get; init; }
+
     /// <summary>The stored <see cref="RunRecord"/> of each job and timer that the deployment has removed.</summary>
     [JsonIgnore]
     public ImmutableDictionary<string, string> PrunedRuns { get; init; } = ImmutableDictionary<string, string>.Empty;
@@ -68,8 +71,15 @@ public sealed record DeployPlan(
     /// <summary>A plan is one value in etcd.</summary>
     public const int MaxSteps = 2500;
 
+    public const int MaxMessage = 200;
+
     /// <summary>Who has begun the deployment. Null if no fleetd has seen the caller, or if it was of an earlier release.</summary>
     public string? By { get; init; }
+
+    /// <summary>The git commit of the files, as the client has named it.</summary>
+    public string? Commit { get; init; }
+
+    public string? Message { get; init; }
 
     /// <summary>The new value of a secret that the steps bring to their units. New units get it when the deployment is done.</summary>
     public SecretChange? Secret { get; init; }

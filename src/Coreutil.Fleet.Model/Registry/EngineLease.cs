@@ -24,17 +24,8 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
     public LeaseHolder? Holder { get; private set; }
 
     /// <summary>Reads the holder without trying to take the lease.</summary>
-    public async Task LookAsync(CancellationToken cancel)
-    {
-        try
-        {
-            Holder = RegistryJson.ReadLease((await keys.GetAsync(paths.Lease, new(), cancel)).Node.Value ?? "");
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            Holder = null;
-        }
-    }
+    public async Task LookAsync(CancellationToken cancel) =>
+        Holder = await keys.FindAsync(paths.Lease, new(), cancel) is { } lease ? RegistryJson.ReadLease(lease.Value ?? "") : null;
 
     /// <summary>Reads the lease. Returns true if another machine holds it and this engine must follow that one.</summary>
     public async Task<bool> IsOthersAsync(CancellationToken cancel)
@@ -61,12 +52,7 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
             return new(false, TimeSpan.Zero);
         }
 
-        KeyNode current;
-        try
-        {
-            current = (await keys.GetAsync(paths.Lease, new(NeedsTtl: true), cancel)).Node;
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
+        if (await keys.FindAsync(paths.Lease, new(NeedsTtl: true), cancel) is not { } current)
         {
             return new(await TrySetAsync(value, new(Ttl: ttl, PrevExist: false), cancel), TimeSpan.Zero);
         }
@@ -92,14 +78,9 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
             return;
         }
 
-        try
-        {
-            await keys.DeleteAsync(paths.Lease, IsHeld ? new(PrevIndex: _index) : new(PrevValue: _unanswered), cancel);
-        }
-        catch (EtcdException gone) when (gone.Error.Code is EtcdErrorCode.KeyNotFound or EtcdErrorCode.TestFailed)
-        {
-            // The lease expired, or another machine has it. Both count as released.
-        }
+        // A lease that has expired, or that another machine has, counts as released.
+        DeleteOptions own = IsHeld ? new(PrevIndex: _index) : new(PrevValue: _unanswered);
+        await SingleKeys.TryWriteAsync(() => keys.DeleteAsync(paths.Lease, own, cancel));
 
         _index = 0;
         _unanswered = null;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -114,6 +114,20 @@ public sealed partial class EtcdRegistry
 
     public Task<ulong> RemoveBackupAsync(BackupRecord present, CancellationToken cancel) => SwapBackupAsync(present, value: null, cancel);
 
+    public async Task<bool> ChangePreviewAsync(Preview? present, Preview? wanted, CancellationToken cancel)
+    {
+        string id = (present ?? wanted)!.Id;
+        bool isWritten = await SwapAsync(paths.Preview(id), IsPresent, OperationJson.WritePreview(wanted), cancel) > 0;
+        if (isWritten && wanted is null)
+        {
+            await TryDeleteAsync($"{paths.Previews}/{id}", new(IsRecursive: true), cancel);
+        }
+
+        return isWritten;
+
+        bool IsPresent(string? text) => OperationJson.WritePreview(OperationJson.ReadPreview(text)) == OperationJson.WritePreview(present);
+    }
+
     public async Task<ulong> MarkDataAsync(string machineId, string time, CancellationToken cancel) =>
         (await keys.SetAsync(paths.DataMark(machineId), time, new(), cancel)).Node.ModifiedIndex;
 
@@ -129,18 +143,8 @@ public sealed partial class EtcdRegistry
     }
 
     /// <summary>Returns the newest state of the keys in the directory of a job, by their full names.</summary>
-    private async Task<Dictionary<string, KeyNode>> ReadJobKeysAsync(string name, CancellationToken cancel)
-    {
-        try
-        {
-            var job = (await keys.GetAsync(paths.Job(name), new(IsRecursive: true, IsQuorum: true), cancel)).Node;
-            return (job.Nodes.IsDefault ? [] : job.Nodes).ToDictionary(node => node.Key, StringComparer.Ordinal);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return [];
-        }
-    }
+    private async Task<Dictionary<string, KeyNode>> ReadJobKeysAsync(string name, CancellationToken cancel) =>
+        (await keys.ListFilesAsync(paths.Job(name), cancel)).ToDictionary(node => node.Key, StringComparer.Ordinal);
 
     private Task<ulong> SwapBackupAsync(BackupRecord read, string? value, CancellationToken cancel) => SwapAsync(
         paths.Backup(read.Unit), text => (OperationJson.ReadBackup(read.Unit, text)?.Revision ?? 0) == read.Revision, value, cancel);

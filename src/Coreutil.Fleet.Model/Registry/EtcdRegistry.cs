@@ -99,28 +99,14 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     public async Task<ulong> ScheduleAsync(string name, string machineId, CancellationToken cancel)
     {
-        try
-        {
-            return (await keys.SetAsync(paths.Target(name), machineId, new(PrevExist: false), cancel)).Node.ModifiedIndex;
-        }
-        catch (EtcdException taken) when (taken.Error.Code == EtcdErrorCode.NodeExist)
-        {
-            // The mirror was outdated: the job already has a machine. The next pass sees it.
-            return 0;
-        }
+        // With an outdated mirror, the job may already have a machine. The next pass sees that.
+        return await keys.SwapAsync(paths.Target(name), found: null, machineId, cancel);
     }
 
     public async Task<ulong> UnscheduleAsync(string name, string machineId, CancellationToken cancel)
     {
-        try
-        {
-            return (await keys.DeleteAsync(paths.Target(name), new(PrevValue: machineId), cancel)).Node.ModifiedIndex;
-        }
-        catch (EtcdException moved) when (moved.Error.Code is EtcdErrorCode.TestFailed or EtcdErrorCode.KeyNotFound)
-        {
-            // The job is on another machine by now, or on none. The next pass decides again.
-            return 0;
-        }
+        // The job may be on another machine by now, or on none. The next pass then decides again.
+        return await SingleKeys.TryWriteAsync(() => keys.DeleteAsync(paths.Target(name), new(PrevValue: machineId), cancel));
     }
 
     public async Task<ulong> WriteAssignmentAsync(string machineId, Assignment assignment, CancellationToken cancel) =>
@@ -289,17 +275,10 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
             return current == version || current == BarringVersion;
         }
 
-        try
-        {
-            string own = version.ToString(CultureInfo.InvariantCulture);
-            await keys.SetAsync(paths.EngineVersion, own, stored is null ? new(PrevExist: false) : new(PrevValue: stored), cancel);
-            return true;
-        }
-        catch (EtcdException raced) when (raced.Error.Code is EtcdErrorCode.NodeExist or EtcdErrorCode.KeyNotFound or EtcdErrorCode.TestFailed)
-        {
-            // Another engine wrote at the same moment. The next read shows its value.
-            return false;
-        }
+        // Another engine may write at the same moment. The next read then shows its value.
+        string own = version.ToString(CultureInfo.InvariantCulture);
+        SetOptions unchanged = stored is null ? new(PrevExist: false) : new(PrevValue: stored);
+        return await SingleKeys.TryWriteAsync(() => keys.SetAsync(paths.EngineVersion, own, unchanged, cancel)) > 0;
     }
 
     /// <summary>The key does not count under an older leader, because that one would never remove it.</summary>
@@ -315,17 +294,8 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         return lease is null || RegistryJson.ReadLease(lease).Revision >= revision;
     }
 
-    private async Task<string?> TryReadAsync(string key, GetOptions options, CancellationToken cancel)
-    {
-        try
-        {
-            return (await keys.GetAsync(key, options, cancel)).Node.Value ?? "";
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return null;
-        }
-    }
+    private async Task<string?> TryReadAsync(string key, GetOptions options, CancellationToken cancel) =>
+        await keys.FindAsync(key, options, cancel) is { } node ? node.Value ?? "" : null;
 
     /// <summary>True if the mirror shows all keys that <see cref="StoreUnitAsync"/> writes.</summary>
     private bool IsStored(StoredUnit unit)

@@ -11,4 +11,20 @@ public static class ExpectedFailure
 {
     public static bool Is(Exception failure) => failure is EtcdException or EtcdUnavailableException or EtcdProtocolException or EtcdApiException
         or UnitManagerException or HttpRequestException or IOException or UnauthorizedAccessException or InvalidDataException or TimeoutException;
+
+    /// <summary>Returns false after such a failure.</summary>
+    /// <param name="onFailure">Gets its message.</param>
+    public static async Task<bool> TryAsync(Task work, Action<string>? onFailure = null)
+    {
+        try
+        {
+            await work;
+            return true;
+        }
+        catch (Exception failure) when (Is(failure))
+        {
+            onFailure?.Invoke(failure.Message);
+            return false;
+        }
+    }
 }

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -63,6 +64,9 @@ public interface IApplicationRegistry
 
     /// <inheritdoc cref="ChangeBackupAsync"/>
     Task<ulong> RemoveBackupAsync(BackupRecord present, CancellationToken cancel);
+
+    /// <summary>Returns false if the record is no longer the present one. Null stands for no record.</summary>
+    Task<bool> ChangePreviewAsync(Preview? present, Preview? wanted, CancellationToken cancel);
 
     /// <summary>Writes <see cref="RegistryKeys.DataMark"/>, and returns the index.</summary>
     Task<ulong> MarkDataAsync(string machineId, string time, CancellationToken cancel);

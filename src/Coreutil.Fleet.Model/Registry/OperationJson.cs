@@ -13,6 +13,7 @@ namespace Coreutil.Fleet.Registry;
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(DeployPlan))]
+[JsonSerializable(typeof(Preview))]
 [JsonSerializable(typeof(DeployProgress))]
 [JsonSerializable(typeof(Operation))]
 [JsonSerializable(typeof(Preparation[]))]
@@ -95,6 +96,10 @@ public sealed partial class OperationJson : JsonSerializerContext
         TryRead(text, Default.BackupRecord) is { IsWhole: true } record && record.Unit == unit ? record : null;
 
     public static string WriteClusterBackup(ClusterBackupState state) => JsonSerializer.Serialize(state, Default.ClusterBackupState);
+
+    public static Preview? ReadPreview(string? text) => TryRead(text, Default.Preview);
+
+    public static string? WritePreview(Preview? preview) => preview is null ? null : JsonSerializer.Serialize(preview, Default.Preview);
 
     public static string WriteBackup(BackupRecord changed) =>
         JsonSerializer.Serialize(changed with { Revision = changed.Revision + 1 }, Default.BackupRecord);

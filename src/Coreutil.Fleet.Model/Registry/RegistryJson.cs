@@ -138,7 +138,7 @@ public static class RegistryJson
 
         if (machine.LeavesWith is { } kept)
         {
-            WriteNames(json, LeavingMember, kept);
+            json.WriteStrings(LeavingMember, kept);
         }
 
         if (machine.Cpus > 0)
@@ -407,18 +407,23 @@ public static class RegistryJson
                 json.WriteString("stopped", stopId);
             }
 
+            if (assignment.Previews.TryGetValue(unit.Name, out string? preview))
+            {
+                json.WriteString("preview", preview);
+            }
+
             json.WriteEndObject();
         }
 
         json.WriteEndArray();
         if (!assignment.Leaving.IsEmpty)
         {
-            WriteNames(json, "leaving", assignment.Leaving);
+            json.WriteStrings("leaving", assignment.Leaving);
         }
 
         if (!assignment.Finished.IsEmpty)
         {
-            WriteNames(json, "finished", assignment.Finished);
+            json.WriteStrings("finished", assignment.Finished);
         }
 
         if (!assignment.Preparations.IsEmpty)
@@ -459,6 +464,8 @@ public static class RegistryJson
         Copies = root.TryGetProperty("copies", out var copies) ? copies.Deserialize(OperationJson.Default.RecordedCopies) : [],
         Disk = Text(root, "disk"),
         Reboot = Text(root, "reboot"),
+        Previews = root.GetProperty("units").EnumerateArray().Where(unit => Text(unit, "preview") is not null)
+            .ToImmutableDictionary(unit => Text(unit, "name")!, unit => Text(unit, "preview")!),
         Epoch = Text(root, "epoch"),
     });
 
@@ -491,17 +498,6 @@ public static class RegistryJson
         }
 
         return native.ValueKind == JsonValueKind.True ? RegistryLayout.Native : null;
-    }
-
-    private static void WriteNames(Utf8JsonWriter json, string member, ImmutableArray<string> names)
-    {
-        json.WriteStartArray(member);
-        foreach (string name in names)
-        {
-            json.WriteStringValue(name);
-        }
-
-        json.WriteEndArray();
     }
 
     private static ImmutableArray<string>? ReadNames(JsonElement root, string member) =>

@@ -56,6 +56,16 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists for some seconds after <c>coreutil setup</c> has tried its rights in an external etcd.</summary>
     public string Trial => $"{Root}/x-registry/trial";
 
+    /// <summary>Has the address of the member on which <c>coreutil setup --rolling</c> runs.</summary>
+    public string SetupTurn => $"{Root}/x-registry/setup-turn";
+
+    public string Previews => $"{Root}/x-previews";
+
+    public string Preview(string id) => $"{Previews}/{id}/object";
+
+    /// <summary>Exists while the machine has data to delete at the preview's end. The value is empty, or tells why it cannot.</summary>
+    public string PreviewHolder(string id, string machineId) => $"{Previews}/{id}/holders/{machineId}";
+
     public string Roster => $"{Root}/x-roster";
 
     /// <summary>Exists since all members have registered their keys.</summary>

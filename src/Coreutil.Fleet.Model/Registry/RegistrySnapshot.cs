@@ -6,6 +6,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -94,6 +95,9 @@ public sealed record RegistrySnapshot
     /// <summary>The deployments that are under way, oldest first.</summary>
     public IEnumerable<Deployment> OpenDeployments => Deployments.Values.Where(deployment => !deployment.Progress.IsOver);
 
+    /// <summary>The previews by their IDs.</summary>
+    public ImmutableSortedDictionary<string, Preview> Previews { get; init; } = Sorted<Preview>();
+
     public ImmutableSortedDictionary<string, Ticket> Tickets { get; init; } = Sorted<Ticket>();
 
     /// <summary>The published states, sorted by unit and machine.</summary>
@@ -141,6 +145,15 @@ public sealed record RegistrySnapshot
         // An engine of an earlier release records only the last sight, so that can be the newer address.
         var recorded = Hosts.GetValueOrDefault(id) ?? new("", "");
         return Absent.GetValueOrDefault(id)?.LastSight is { } sight ? recorded with { PublicIp = sight.PublicIp } : recorded;
+    }
+
+    public Preview? FindPreview(string? app) => Previews.Values.FirstOrDefault(preview => preview.App == app && !preview.IsRemoved);
+
+    /// <summary>A unit of <c>fleetctl run</c> has no application, and counts as the unit that it is named after.</summary>
+    public Preview? FindPreviewOf(Job job)
+    {
+        string? model = Previews.IsEmpty || job.App is not null ? null : RunName.FindPrefix(job.Name);
+        return FindPreview(model is null ? job.App : Jobs.Values.FirstOrDefault(other => UnitName.Prefix(other.Name) == model)?.App);
     }
 
     public StoredUnit? FindFile(string? hash) =>

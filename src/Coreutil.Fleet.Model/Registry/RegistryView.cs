@@ -161,6 +161,7 @@ internal sealed class RegistryView
         var restarts = _snapshot.Restarts.ToBuilder();
         var operations = _snapshot.Operations.ToBuilder();
         var tickets = _snapshot.Tickets.ToBuilder();
+        var previews = _snapshot.Previews.ToBuilder();
         var assignments = _snapshot.Assignments.ToBuilder();
         var secrets = _snapshot.Secrets.ToBuilder();
         var certificates = _snapshot.Certificates.ToBuilder();
@@ -228,6 +229,9 @@ internal sealed class RegistryView
                 case "x-tickets":
                     Put(tickets, branch.Name, ReadTicket(leaves.GetValueOrDefault("")));
                     break;
+                case "x-previews":
+                    Put(previews, branch.Name, ReadPreview(leaves));
+                    break;
                 case "x-secrets":
                     Put(secrets, branch.Name, leaves.Count > 0 ? ReadSecret(branch.Name, leaves) : null);
                     break;
@@ -287,6 +291,7 @@ internal sealed class RegistryView
             Restarts = restarts.ToImmutable(),
             Operations = operations.ToImmutable(),
             Tickets = tickets.ToImmutable(),
+            Previews = previews.ToImmutable(),
             Secrets = secrets.ToImmutable(),
             Certificates = certificates.ToImmutable(),
             SupplyNotes = notes.ToImmutable(),
@@ -315,6 +320,12 @@ internal sealed class RegistryView
         var runs = leaves.Where(leaf => leaf.Key.StartsWith(Runs, StringComparison.Ordinal));
         var read = OperationJson.ReadDeployment(number, leaves.GetValueOrDefault("plan").Value, leaves.GetValueOrDefault("progress").Value);
         return read with { PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value) };
+    }
+
+    private static Preview? ReadPreview(Dictionary<string, MirroredKey> leaves)
+    {
+        var holders = leaves.Where(leaf => leaf.Key != "object").ToDictionary(leaf => Path.GetFileName(leaf.Key), leaf => leaf.Value.Value);
+        return OperationJson.ReadPreview(leaves.GetValueOrDefault("object").Value) is { } read ? read with { Holders = holders } : null;
     }
 
     private static Ticket? ReadTicket(MirroredKey key)

@@ -46,18 +46,21 @@ public static class SingleKeys
     };
 
     /// <summary>Writes the value, or removes the key if the value is null. Returns the index of the write, or 0 if the key is no longer as it was found.</summary>
-    public static async Task<ulong> SwapAsync(
-        this IKeysApi keys, string key, KeyNode? found, string? value, CancellationToken cancel, TimeSpan? ttl = null)
+    public static Task<ulong> SwapAsync(
+        this IKeysApi keys, string key, KeyNode? found, string? value, CancellationToken cancel, TimeSpan? ttl = null) =>
+        TryWriteAsync(() => (found, value) switch
+        {
+            (null, _) => keys.SetAsync(key, value, new(ttl, PrevExist: false), cancel),
+            (_, null) => keys.DeleteAsync(key, new(PrevIndex: found.ModifiedIndex), cancel),
+            _ => keys.SetAsync(key, value, new(ttl, PrevIndex: found.ModifiedIndex), cancel),
+        });
+
+    /// <summary>Returns the index of a conditional write, or 0 if its condition fails.</summary>
+    public static async Task<ulong> TryWriteAsync(Func<Task<KeyResponse>> write)
     {
         try
         {
-            var write = (found, value) switch
-            {
-                (null, _) => keys.SetAsync(key, value, new(ttl, PrevExist: false), cancel),
-                (_, null) => keys.DeleteAsync(key, new(PrevIndex: found.ModifiedIndex), cancel),
-                _ => keys.SetAsync(key, value, new(ttl, PrevIndex: found.ModifiedIndex), cancel),
-            };
-            return (await write).Node.ModifiedIndex;
+            return (await write()).Node.ModifiedIndex;
         }
         catch (EtcdException raced) when (raced.Error.Code is EtcdErrorCode.NodeExist or EtcdErrorCode.KeyNotFound or EtcdErrorCode.TestFailed)
         {

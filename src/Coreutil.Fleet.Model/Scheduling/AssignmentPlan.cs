@@ -47,6 +47,8 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
                 Disk = snapshot.Machines[id].Disk,
                 Reboot = after.Drains.GetValueOrDefault(id)?.Reboot is { Stage: RebootStage.Ordered } mark ? mark.Instance : null,
                 Preparations = [.. preparations[id]],
+                Previews = units.Where(job => snapshot.FindPreviewOf(job) is not null)
+                    .ToImmutableDictionary(job => job.Name, job => snapshot.FindPreviewOf(job)!.Id),
                 Copies = [.. copies.OrderBy(copy => copy.Unit, StringComparer.Ordinal)],
             };
         }

@@ -6,6 +6,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Data;
+using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Operations;
 using Coreutil.Fleetctl.Sessions;
@@ -30,6 +31,11 @@ internal static class DeployCommand
         command.Add(pushesImages);
         var isStrict = new StrictOption();
         command.Add(isStrict);
+        var skipsBuilds = new Option<bool>("--no-build") { Description = "Ship the present image of each .build file, without a build" };
+        command.Add(skipsBuilds);
+        var labels = new ReleaseLabels(command);
+        var output = new OutputOption();
+        output.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
             api => RunAsync(api, parsed, parsed.GetRequiredValue(paths), cancel),
@@ -46,6 +52,7 @@ internal static class DeployCommand
             }
 
             var request = release.Apply(options.Read(parsed), parsed) with { IsWhole = given.Any(Directory.Exists) };
+            request = labels.Apply(request, parsed, given[0]);
             if (request.App is null && parsed.GetValue(isAdopting))
             {
                 throw new FleetApiException("--adopt needs --app");
@@ -63,25 +70,46 @@ internal static class DeployCommand
                 }
             }
 
-            using var shipment = new Shipment(api, session.Context, parsed.GetValue(pushesImages));
-            int code = await DeployAsync(api, session.Context, units, shipment, request, cancel);
-            if (code == ExitCode.Success && !request.IsDryRun)
+            var context = output.ForMessages(parsed, session.Context);
+            using var shipment = new Shipment(api, context, parsed.GetValue(pushesImages));
+            shipment.Pins.SkipsBuilds = parsed.GetValue(skipsBuilds);
+            var run = new DeployRun(api, context);
+            string[] addresses = [];
+            try
             {
-                await RouteReport.TellAsync(api, session.Context, units, cancel);
-                var backedUp = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Backup") is { Length: > 0 });
-                await FirstBackups.TellAsync(api, session.Context, [.. backedUp.Select(unit => unit.Name)], cancel);
+                int code = await run.RunAsync(await ShipAsync(api, context, units, shipment, request, cancel), cancel);
+                addresses = code == ExitCode.Success && !request.IsDryRun ? await TellResultsAsync(api, context, units, cancel) : [];
+                return code;
             }
-
-            return code;
+            finally
+            {
+                await session.Context.Out.WriteAsync(output.IsJson(parsed) ? run.FormatJson(request.IsDryRun, addresses) : "");
+            }
         }
     }
 
-    private static async Task<int> DeployAsync(
+    /// <summary>Returns the addresses that are served.</summary>
+    private static async Task<string[]> TellResultsAsync(
+        IFleetApi api, AppletContext context, List<LocalUnit> units, CancellationToken cancel)
+    {
+        string[] addresses = await RouteReport.TellAsync(api, context, units, cancel);
+        var backedUp = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Backup") is { Length: > 0 });
+        await FirstBackups.TellAsync(api, context, [.. backedUp.Select(unit => unit.Name)], cancel);
+        return addresses;
+    }
+
+    /// <summary>Returns the request with its files. All builds end before the first upload, so a failed one changes nothing.</summary>
+    private static async Task<DeployRequest> ShipAsync(
         IFleetApi api, AppletContext context, List<LocalUnit> units, Shipment shipment, DeployRequest request, CancellationToken cancel)
     {
         if (request.IsPruning || units.Exists(unit => InstanceCount.Read(unit.File) is not null))
         {
             await new FleetdRevision(api).RequireAsync(Revisions.Release04, request.IsPruning ? "--prune" : "Instances=", cancel);
+        }
+
+        if (request is not { Expire: null, Message: null })
+        {
+            await shipment.Revision.RequireAsync(Revisions.Release06, request.Expire is null ? "--message" : "--expire", cancel);
         }
 
         await WarnAsync(api, context, units, request.App, cancel);
@@ -92,14 +120,13 @@ internal static class DeployCommand
         }
 
         request = request with { Files = [.. files] };
-        var run = new DeployRun(api, context);
         if (!request.IsDryRun && shipment.HasParcels)
         {
-            await run.AskAheadAsync(request, cancel);
+            await new DeployRun(api, context).AskAheadAsync(request, cancel);
             await shipment.UploadAsync(cancel);
         }
 
-        return await run.RunAsync(request, cancel);
+        return request;
     }
 
     private static async Task WarnAsync(IFleetApi api, AppletContext context, List<LocalUnit> units, string? app, CancellationToken cancel)

@@ -2,7 +2,9 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
@@ -15,6 +17,8 @@ internal static class DestroyCommand
 {
     /// <summary>etcd syncs concurrent deletes together, and an agent gets them in one assignment.</summary>
     private const int AtOnce = 16;
+
+    private static readonly TimeSpan _timeout = TimeSpan.FromMinutes(5);
 
     public static Command Create(FleetctlSession session)
     {
@@ -82,23 +86,63 @@ internal static class DestroyCommand
         IFleetApi api, AppletContext context, AppUnits app, string[] words, CancellationToken cancel)
     {
         // A deployment would go on to create its remaining units.
-        var last = words.Length == 0 ? (await api.Operations.ListDeploymentsAsync(cancel)).LastOrDefault() : null;
-        if (last is { Progress: { IsOver: false, IsCommitted: false } } && last.Plan.App == app.Name)
+        var deployments = words.Length == 0 ? await api.Operations.ListDeploymentsAsync(cancel) : [];
+        if (deployments.LastOrDefault(one => one.Plan.App == app.Name) is { Progress: { IsOver: false, IsCommitted: false } } last)
         {
             await api.Operations.AbortDeploymentAsync(last.Number, cancel);
+            await context.Error.WriteLineAsync($"Deployment {last.Number} is being aborted.");
         }
 
-        // A prefix with a password outlasts the route around it, which would get its requests. Templates go after their instances, so
-        // that a second attempt still finds the instances that a scale has made.
-        var guarded = (await api.ListUnitsAsync(cancel))
-            .Where(unit => app.Contains(unit.Name) && XFleetRequirements.Read(unit.Name, unit.File).Application.Site.Password is not null)
-            .Select(unit => unit.Name).ToHashSet();
-        var turns = app.Select(words).GroupBy(name => (guarded.Contains(name), UnitName.IsTemplate(name)));
+        if (words.Length == 0 && app.Preview is { } preview)
+        {
+            return await EndPreviewAsync(api, context, app, preview.Id, cancel);
+        }
+
+        var settings = (await api.ListUnitsAsync(cancel)).Where(unit => app.Contains(unit.Name))
+            .ToDictionary(unit => unit.Name, unit => XFleetRequirements.Read(unit.Name, unit.File).Application);
+        string[] staying = words.Length == 0 ? await FindStayingAsync(api, app.Name, [.. settings.Values], cancel) : [];
+        var turns = app.Select(words).GroupBy(name => AppRemoval.TurnOf(name, settings.GetValueOrDefault(name, ApplicationSettings.None)));
         foreach (var units in turns.OrderBy(turn => turn.Key))
         {
             await RunAsync(api, context, [.. units], AtOnce, cancel);
         }
 
+        await context.Error.WriteAsync(staying.Length == 0 ? "" : $"These stay:\n  {string.Join("\n  ", staying)}\n");
         return ExitCode.Success;
+    }
+
+    private static async Task<int> EndPreviewAsync(IFleetApi api, AppletContext context, AppUnits app, string id, CancellationToken cancel)
+    {
+        await AdmissionCheck.AskAsync(api, context, new() { Remove = [.. app.Select([])] }, cancel);
+        var first = await new WaitingLine(api, context).SendAsync(() => EndAsync(cancel), cancel);
+        if (first.IsRemoved && (await api.Operations.ListAppsAsync(cancel)).Any(other => other.Name == app.Name))
+        {
+            throw new FleetApiException($"{app.Name} was deployed again meanwhile, and stays: see 'fleetctl apps'");
+        }
+
+        var end = await new OperationWatch(context, "The removal continues in the cluster.")
+            .UntilAsync(EndAsync, one => one.IsRemoved ? null : "the preview is being removed", _timeout, cancel);
+        await context.Out.WriteAsync(string.Concat(app.Select([]).Select(unit => $"Destroyed {unit}\n")));
+        await AdmissionCheck.WarnAsync(context, end.Warnings);
+        await context.Error.WriteLineAsync($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
+        return ExitCode.Success;
+
+        Task<PreviewEnd> EndAsync(CancellationToken limit) => api.Operations.EndPreviewAsync(id, limit);
+    }
+
+    private static async Task<string[]> FindStayingAsync(IFleetApi api, string app, ApplicationSettings[] units, CancellationToken cancel)
+    {
+        bool hasRecords = await new FleetdRevision(api).HasAsync(Revisions.Release05, cancel);
+        var copies = hasRecords ? await api.Data.ListDataAsync(withSizes: false, cancel) : [];
+        var machines = await api.ListMachinesAsync(cancel);
+        var secured = units.Where(unit => unit.RouteCertificate is null).SelectMany(unit => unit.Routes).Where(route => route.IsSecure);
+        return
+        [
+            .. copies.Where(copy => copy.Users.Any(user => user.App == app))
+                .Select(copy => $"the data {copy.Data} on {MachineLegend.Of(copy.MachineId, machines, isFull: false)}"),
+            .. units.Any(unit => unit.Backup is not null) ? (string[])["the snapshots of its backups"] : [],
+            .. units.SelectMany(unit => unit.SecretNames).Distinct().Select(name => $"the secret {name}"),
+            .. secured.Select(route => $"the certificate of {route.Host}, until it expires").Distinct(),
+        ];
     }
 }

@@ -81,9 +81,23 @@ internal static class HistoryCommand
             ["note"] = row => row.Deployment.Progress.Failure ?? row.Deployment.Progress.Error?.Text ?? NoteOf(row.Deployment.Plan),
             ["by"] = row => ListCommand.OrDash(row.Deployment.Plan.By),
             ["app"] = row => ListCommand.OrDash(row.Deployment.Plan.App),
+            ["commit"] = row => ListCommand.OrDash(row.Deployment.Plan.Commit),
+            ["message"] = row => ListCommand.OrDash(row.Deployment.Plan.Message),
         };
-        request = request with { TerminalColumn = ("by", "time") };
-        return await ListCommand.PrintAsync(context, request, columns, rows, cancel, new Dictionary<string, Func<Row, JsonNode?>> { ["number"] = row => row.Deployment.Number });
+        request = request with { TerminalColumns = [("by", "time")] };
+        var json = new Dictionary<string, Func<Row, JsonNode?>> { ["number"] = row => row.Deployment.Number };
+        int code = await ListCommand.PrintAsync(context, request, columns, rows, cancel, json);
+
+        // The labels get a table of their own, because the first one already fills a terminal.
+        var labelled = rows.DistinctBy(row => row.Deployment.Number)
+            .Where(row => row.Deployment.Plan is not { Commit: null, Message: null });
+        if (request.IsForPeople(context) && labelled.Any())
+        {
+            await context.Out.WriteLineAsync();
+            await ListCommand.PrintAsync(context, request with { Fields = "number,commit,message" }, columns, labelled, cancel);
+        }
+
+        return code;
 
         string Hash(string? hash) => request.IsFull ? ListCommand.OrDash(hash) : DeployRun.ShortHash(hash);
     }

@@ -39,7 +39,7 @@ internal static class ListMachinesCommand
         }
 
         rows = rows.Select(row => row with { IsDrained = absences.Drained.Contains(row.Machine.Id) });
-        request = request with { TerminalColumn = ("host", "ip") };
+        request = request with { TerminalColumns = [("host", "ip")] };
         return await ListCommand.PrintAsync(context, request, Columns(request.IsFull), rows, cancel, JsonValues());
     }
 

@@ -48,7 +48,7 @@ internal static class ListTimersCommand
             ["skipped"] = timer => timer.Once ? timer.Skipped : null,
             ["code"] = timer => timer.Last?.ExitCode,
         };
-        request = request with { TerminalColumn = ("host", "machine") };
+        request = request with { TerminalColumns = [("host", "machine")] };
         return await ListCommand.PrintAsync(context, request, columns, timers, cancel, values);
     }
 

@@ -26,7 +26,7 @@ internal static class ListUnitFilesCommand
 
             var units = (await api.ListUnitsAsync(cancel)).Where(unit => request.Lists(unit.Name));
             var machines = await api.ListMachinesAsync(cancel);
-            request = request with { TerminalColumn = ("host", "target") };
+            request = request with { TerminalColumns = [("host", "target")] };
             return await ListCommand.PrintAsync(context, request, Columns(machines, request.IsFull), units, cancel, JsonValues());
         });
 

@@ -48,7 +48,7 @@ internal static class ListUnitsCommand
             await context.Error.WriteLineAsync($"{hidden}: see 'fleetctl list-units --all'".AsMemory(), cancel);
         }
 
-        request = request with { TerminalColumn = ("host", "machine") };
+        request = request with { TerminalColumns = [("host", "machine")] };
         return await ListCommand.PrintAsync(context, request, Columns(known, request.IsFull), rows.Where(row => request.IsAll || row.Reason.Length == 0), cancel, JsonValues());
     }
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Security.Cryptography;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
@@ -18,7 +17,6 @@ namespace Coreutil.Fleetctl.Commands;
 /// <summary>Runs a service once in the cluster, like a local command. This command is an addition of coreutil.</summary>
 internal static class RunCommand
 {
-    private const int NameBytes = 4;
     private const string Usage = "Give one service, as a file or by its name in the cluster. A template needs an instance.";
 
     public static Command Create(FleetctlSession session)
@@ -81,7 +79,7 @@ internal static class RunCommand
         var options = XFleetRequirements.WithoutBackups(name, ContainerFile.ForRun(file))
             .Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
         var job = new UnitFile([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
-        string nameOfRun = NameOfRun(name);
+        string nameOfRun = RunName.For(name);
         var requirements = XFleetRequirements.Read(nameOfRun, job);
         var secrets = await api.Secrets.ListSecretsAsync(cancel);
         string? missing = requirements.Application.SecretNames
@@ -108,13 +106,6 @@ internal static class RunCommand
         await AdmissionCheck.AskAsync(api, context, start, cancel);
         await shipment.UploadAsync(cancel);
         return await new JobRun(api, context, nameOfRun).RunAsync(job, cancel);
-    }
-
-    /// <summary>Each run has a name of its own, so that it has its own journal and leaves the units of the cluster alone.</summary>
-    private static string NameOfRun(string name)
-    {
-        string prefix = UnitName.Prefix(name);
-        return $"{prefix}-run-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(NameBytes))}{name[prefix.Length..]}";
     }
 
     /// <summary>%p keeps the meaning that it has in the file, so that a run finds the same directories and secrets as the unit.</summary>
@@ -146,7 +137,7 @@ internal static class RunCommand
             var source = await arguments.FindFileAsync(name, path, cancel);
             var loader = new UnitLoader(context.Error);
             await loader.WarnAsync(name, source, cancel);
-            return new(name, source.Path, source.Text is null ? source.File : loader.Load(source).File);
+            return source.Text is null ? new(name, source.Path, source.File) : loader.Load(source) with { Name = name };
         }
         catch (UnitCreationException unreadable)
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
@@ -6,6 +7,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units;
@@ -22,19 +24,22 @@ internal static class WhyCommand
         var command = new Command("why", "Explain why units are on their machine, or have none") { units };
         var app = new AppOption();
         app.AddTo(command);
+        var output = new OutputOption();
+        output.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
             async api =>
             {
                 string[] names = await app.SelectAsync(api, parsed, parsed.GetRequiredValue(units), cancel);
-                return await RunAsync(api, session.Context, names, cancel);
+                return await RunAsync(api, session.Context, names, cancel, output.IsJson(parsed));
             },
             message => $"Error asking for reasons: {message}",
             cancel));
         return command;
     }
 
-    internal static async Task<int> RunAsync(IFleetApi api, AppletContext context, IReadOnlyList<string> units, CancellationToken cancel)
+    internal static async Task<int> RunAsync(
+        IFleetApi api, AppletContext context, IReadOnlyList<string> units, CancellationToken cancel, bool isJson = false)
     {
         if (units.Count == 0)
         {
@@ -44,6 +49,7 @@ internal static class WhyCommand
 
         var machines = await api.ListMachinesAsync(cancel);
         int code = ExitCode.Success;
+        var reports = new List<PlacementReport>();
         foreach (string name in (await UnitPatterns.ExpandAsync(api, units, cancel)).Select(UnitName.Mangle))
         {
             if (await api.FindUnitAsync(name, cancel) is null)
@@ -57,8 +63,8 @@ internal static class WhyCommand
                 string there = state is { Activity: not Activity.Active, TroubleCode: null or TroubleCode.WaitsForRetry }
                     ? $"\nThere it is {state.ActiveState} ({state.SubState}): see {Hint.Of("journal", name)}."
                     : "";
-                string text = Write(report with { Summary = report.Summary + there }, machines, context.OutTerminal);
-                await context.Out.WritePaintedAsync(text, cancel);
+                reports.Add(report with { Summary = report.Summary + there });
+                await context.Out.WritePaintedAsync(isJson ? "" : Write(reports[^1], machines, context.OutTerminal), cancel);
             }
             else
             {
@@ -67,7 +73,15 @@ internal static class WhyCommand
             }
         }
 
+        await context.Out.WriteAsync(isJson ? OutputOption.Format(WriteJson) : "");
         return code;
+
+        void WriteJson(Utf8JsonWriter json)
+        {
+            json.WriteStartArray();
+            reports.ForEach(report => FleetJson.WriteReport(json, report));
+            json.WriteEndArray();
+        }
     }
 
     /// <summary>Returns a hint for a unit that should run but has no machine.</summary>

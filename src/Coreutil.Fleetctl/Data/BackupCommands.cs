@@ -1,7 +1,9 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 
@@ -17,7 +19,25 @@ internal static class BackupCommands
         var forgets = new Option<bool>("--forget-damaged") { Description = "With --repair: delete the snapshots that still lack files" };
         var expires = new Option<bool>("--expire") { Description = "Apply the present BackupKeep= also to snapshots with a longer one" };
         var command = new Command("backup", "Take a snapshot of a unit's data now (needs Backup=)") { isForced, repairs, forgets, expires };
-        return Bind(session, command, "backing up", call => call.RunAsync(call.Request(DataRunKind.Backup) with
+        var output = new OutputOption();
+        return Bind(session, command, "backing up", BackUpAsync, output: output);
+
+        async Task BackUpAsync(Call call)
+        {
+            var run = await call.Runs.RunAsync(ReadRequest(call));
+            var snapshot = run.Steps.Select(step => step.Result?.Snapshot).LastOrDefault(one => one is not null);
+            var result = new JsonObject
+            {
+                ["unit"] = call.Unit,
+                ["snapshot"] = snapshot?.Id,
+                ["time"] = ListCommand.TimeText(snapshot?.Time),
+                ["files"] = snapshot?.Files,
+                ["bytes"] = snapshot?.Bytes,
+            };
+            await session.Context.Out.WriteAsync(output.IsJson(call.Parsed) ? $"{result.ToJsonString()}\n" : "");
+        }
+
+        DataRequest ReadRequest(Call call) => call.Request(DataRunKind.Backup) with
         {
             IsForced = call.Parsed.GetValue(isForced),
             Options = new()
@@ -26,7 +46,7 @@ internal static class BackupCommands
                 ForgetsDamaged = call.Parsed.GetValue(forgets),
                 Expires = call.Parsed.GetValue(expires),
             },
-        }));
+        };
     }
 
     public static Command CreateVerify(FleetctlSession session)
@@ -57,12 +77,14 @@ internal static class BackupCommands
     public static Command CreateAbort(FleetctlSession session) =>
         Bind(session, new("abort", "Cancel a backup, restore or move"), "ending the work on", call => call.Runs.AbortAsync(call.Unit));
 
-    private static Command Bind(FleetctlSession session, Command command, string doing, Func<Call, Task> run, string usage = "UNIT")
+    private static Command Bind(
+        FleetctlSession session, Command command, string doing, Func<Call, Task> run, string usage = "UNIT", OutputOption? output = null)
     {
         var words = new Argument<string[]>(usage) { Arity = ArgumentArity.ZeroOrMore };
         var app = new AppOption();
         command.Add(words);
         app.AddTo(command);
+        output?.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed, api => RunAsync(api, parsed, cancel), message => $"Error {doing} data: {message}", cancel));
         return command;
@@ -77,7 +99,8 @@ internal static class BackupCommands
             }
 
             var names = await DataNames.ReadAsync(api, app.Read(parsed), withSizes: false, cancel);
-            await run(new(parsed, given, await names.FindUnitAsync(given[0], cancel), names, new(api, session.Context, names, cancel)));
+            var context = output?.ForMessages(parsed, session.Context) ?? session.Context;
+            await run(new(parsed, given, await names.FindUnitAsync(given[0], cancel), names, new(api, context, names, cancel)));
             return ExitCode.Success;
         }
     }
@@ -86,6 +109,6 @@ internal static class BackupCommands
     {
         public DataRequest Request(DataRunKind kind) => DataRuns.NewRequest(kind, Unit);
 
-        public Task RunAsync(DataRequest request) => Runs.RunAsync(request);
+        public Task<DataRun> RunAsync(DataRequest request) => Runs.RunAsync(request);
     }
 }

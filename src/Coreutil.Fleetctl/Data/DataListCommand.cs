@@ -57,7 +57,7 @@ internal static class DataListCommand
             return await SnapshotTable.PrintAsync(api, context, request, rows, cancel);
         }
 
-        var withHosts = request with { TerminalColumn = ("host", "machine") };
+        var withHosts = request with { TerminalColumns = [("host", "machine")] };
         int code = await ListCommand.PrintAsync(context, withHosts, columns, rows, cancel, values);
         await SnapshotTable.AppendAsync(api, context, request, rows, cancel);
         return code;

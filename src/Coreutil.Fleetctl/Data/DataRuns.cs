@@ -33,7 +33,7 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
     };
 
     /// <exception cref="FleetApiException">The run is refused, or has failed.</exception>
-    public async Task RunAsync(DataRequest request)
+    public async Task<DataRun> RunAsync(DataRequest request)
     {
         if (request.Options != DataOptions.None)
         {
@@ -59,10 +59,7 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
             }
         }
 
-        if (run.Error is { } error)
-        {
-            throw new FleetApiException(error) { Advice = DescribeFailure(run) };
-        }
+        return run.Error is { } error ? throw new FleetApiException(error) { Advice = DescribeFailure(run) } : run;
     }
 
     public async Task AbortAsync(string unit)

@@ -9,7 +9,8 @@ internal static class ComposeProject
     /// <param name="home">The project's directory.</param>
     /// <param name="directory">The full path for the unit files.</param>
     /// <exception cref="InvalidDataException">Compose has not written this input.</exception>
-    public static ImportPlan Translate(ComposeValue project, string home, string directory, IReadOnlyDictionary<string, string> environment)
+    public static ImportPlan Translate(
+        ComposeValue project, string home, string directory, IReadOnlyDictionary<string, string> environment, bool writesBuilds = false)
     {
         var services = project["services"].Entries;
         if (services.Length == 0)
@@ -17,7 +18,7 @@ internal static class ComposeProject
             throw new InvalidDataException("the input has no services");
         }
 
-        var plan = new ImportPlan(project["name"].RequiredText, directory);
+        var plan = new ImportPlan(project["name"].RequiredText, directory) { WritesBuilds = writesBuilds };
         if (AppName.WhyBad(plan.App) is { } reason)
         {
             plan.Refuse(project["name"], reason);

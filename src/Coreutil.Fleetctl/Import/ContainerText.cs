@@ -1,15 +1,16 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Loading;
 
 namespace Coreutil.Fleetctl.Import;
 
-/// <summary>Writes a <c>.container</c> file, in which the user's values stay text (systemd.syntax(7)).</summary>
-internal sealed partial class ContainerText(ImportPlan plan)
+/// <summary>Writes a file of Quadlet, in which the user's values stay text (systemd.syntax(7)).</summary>
+internal sealed partial class ContainerText(ImportPlan plan, string mainSection = "Container")
 {
     private const int Width = 120;
     private const int LongestLine = 2000;
-    private static readonly string[] _sections = ["Unit", "Container", "Service", "X-Fleet"];
+    private static readonly string[] _sections = ["Unit", "Container", BuildFile.Section, "Service", "X-Fleet"];
 
     private readonly List<(string Section, string Line)> _lines = [];
 
@@ -83,7 +84,7 @@ internal sealed partial class ContainerText(ImportPlan plan)
             plan.Refuse(key, $"a line of a unit file cannot hold more than {LongestLine} bytes of it: move the text into a file");
         }
 
-        AddLine("Container", text);
+        AddLine(mainSection, text);
     }
 
     [GeneratedRegex("@[A-Za-z_][A-Za-z0-9_]*@")]

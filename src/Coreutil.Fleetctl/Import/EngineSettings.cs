@@ -9,7 +9,7 @@ internal sealed class EngineSettings(ComposeValue service, ContainerText unit, I
     [
         ("hostname", "HostName"), ("working_dir", "WorkingDir"), ("group_add", "GroupAdd"), ("expose", "ExposeHostPort"),
         ("dns", "DNS"), ("dns_search", "DNSSearch"), ("dns_opt", "DNSOption"), ("cap_add", "AddCapability"), ("cap_drop", "DropCapability"),
-        ("read_only", "ReadOnly"), ("init", "RunInit"), ("tmpfs", "Tmpfs"), ("stop_signal", "StopSignal"), ("logging.driver", "LogDriver"),
+        ("init", "RunInit"), ("tmpfs", "Tmpfs"), ("stop_signal", "StopSignal"), ("logging.driver", "LogDriver"),
         ("pids_limit", "PidsLimit"), ("deploy.resources.limits.pids", "PidsLimit"),
         ("mem_limit", "Memory"), ("deploy.resources.limits.memory", "Memory"), ("shm_size", "ShmSize"),
     ];
@@ -43,6 +43,9 @@ internal sealed class EngineSettings(ComposeValue service, ContainerText unit, I
         Array.ForEach(service["devices"].Items, AddDevice);
         Array.ForEach(service["security_opt"].Items, AddSecurityOption);
         AddStopTimeout(service["stop_grace_period"]);
+
+        // ReadOnly= and the bare flag would cover /run and /tmp on Docker, where Compose shows the image's files.
+        unit.AddWords(service["read_only"], "PodmanArgs", service["read_only"].IsTrue ? ["--read-only=true"] : []);
     }
 
     /// <summary>Compose gives all sizes in bytes.</summary>

@@ -8,11 +8,22 @@ internal static partial class Images
     /// <summary>Comes before <see cref="AddTo"/>, because a service may use the image that another one builds.</summary>
     public static void DeclareBuilds(ComposeValue project, ImportPlan plan)
     {
+        var passwords = new Passwords(project["services"].Entries);
         foreach (var service in project["services"].Entries.Where(service => service["build"].IsSet))
         {
-            // Compose goes on building the image, so it still reads these keys.
+            if (plan.WritesBuilds && !plan.BuiltImages.ContainsKey(NameOf(project, service)))
+            {
+                plan.BuiltImages[NameOf(project, service)] = new Builds(project, service, passwords, plan).Write();
+                continue;
+            }
+
+            // Compose goes on building the image, or an earlier service has the file for it.
             service["build"].Skip();
             plan.BuiltImages.TryAdd(NameOf(project, service), $"localhost/{plan.App}-{service.Name.ToLowerInvariant()}");
+            if (!plan.WritesBuilds)
+            {
+                plan.Note(service["build"], "with 'fleetctl import --build', each deployment builds this image itself");
+            }
         }
     }
 

@@ -16,13 +16,16 @@ internal static class ImportCommand
     public static Command Create(FleetctlSession session)
     {
         var words = new Argument<string[]>("DIRECTORY") { Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command("import", "Write .container files from 'docker compose config --format json'") { words };
-        command.SetAction((parsed, cancel) => RunAsync(session.Context, parsed.GetRequiredValue(words), FindHome(session.Context), cancel));
+        var builds = new Option<bool>("--build") { Description = "Also write a .build file for each build:, so that deploy builds" };
+        var command = new Command("import", "Write .container files from 'docker compose config --format json'") { words, builds };
+        command.SetAction((parsed, cancel) =>
+            RunAsync(session.Context, parsed.GetRequiredValue(words), FindHome(session.Context), cancel, parsed.GetValue(builds)));
         return command;
     }
 
     /// <param name="home">The current directory.</param>
-    internal static async Task<int> RunAsync(AppletContext context, string[] words, string home, CancellationToken cancel)
+    internal static async Task<int> RunAsync(
+        AppletContext context, string[] words, string home, CancellationToken cancel, bool writesBuilds = false)
     {
         if (words is not [{ Length: > 0 } directory] || context.IsInputTerminal)
         {
@@ -33,7 +36,8 @@ internal static class ImportCommand
         try
         {
             var project = Parse(await InputBytes.ReadAsync(context.OpenBytes().Input, "standard input", LargestInput, cancel));
-            return Apply(context, ComposeProject.Translate(project, home, Path.GetFullPath(directory, home), context.Environment), home);
+            var plan = ComposeProject.Translate(project, home, Path.GetFullPath(directory, home), context.Environment, writesBuilds);
+            return Apply(context, plan, home);
         }
         catch (InvalidDataException invalid)
         {

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Shipping;
 
 namespace Coreutil.Fleetctl.Import;
 
@@ -12,7 +13,10 @@ internal sealed class ImportPlan(string app, string directory)
     public string Directory => directory;
 
     /// <summary>Has the values of secrets. Many projects have a folder <c>secrets</c> of their own.</summary>
-    public string PrivateDirectory => Path.Combine(directory, "fleet-secrets");
+    public string PrivateDirectory => Path.Combine(directory, ImageBuild.SecretsFolder);
+
+    /// <summary>True with --build.</summary>
+    public bool WritesBuilds { get; init; }
 
     /// <summary>The texts by their full paths.</summary>
     public OrderedDictionary<string, string> Files { get; } = new(StringComparer.Ordinal);
@@ -20,7 +24,7 @@ internal sealed class ImportPlan(string app, string directory)
     /// <summary>The full path of each secret's value.</summary>
     public OrderedDictionary<string, string> Secrets { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The local name of each image that Compose builds.</summary>
+    /// <summary>The value of <c>Image=</c> for each image that Compose builds.</summary>
     public OrderedDictionary<string, string> BuiltImages { get; } = new(StringComparer.Ordinal);
 
     public List<(string Key, string Text)> Notes { get; } = [];

@@ -30,12 +30,12 @@ internal static class ImportReport
             yield return $"  fleetctl secret set {name} {Show(path, home)}";
         }
 
-        if (plan.BuiltImages.Count > 0)
+        if (plan is { BuiltImages.Count: > 0, WritesBuilds: false })
         {
             yield return "  docker compose build";
         }
 
-        foreach (var (built, local) in plan.BuiltImages.Where(image => image.Key != image.Value))
+        foreach (var (built, local) in plan.BuiltImages.Where(image => !plan.WritesBuilds && image.Key != image.Value))
         {
             yield return $"  docker tag {ShellWord.QuoteIfNeeded(built)} {ShellWord.QuoteIfNeeded(local)}";
         }

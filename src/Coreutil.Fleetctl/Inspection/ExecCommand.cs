@@ -19,7 +19,9 @@ internal static class ExecCommand
         var machine = new Option<string?>("--machine") { Description = "The machine, for a global unit or a template" };
         var tty = new Option<bool>("--tty", "-t") { Description = "Give the command a terminal (default: if stdin and stdout are one)" };
         var user = new Option<string?>("--user", "-u") { Description = "Run as this user in a container: NAME or UID[:GID]" };
-        var command = new Command("exec", "Run a command in a unit or its container") { words, machine, tty, user };
+        var input = new Option<bool>("--interactive", "-i") { Description = "With -t: no terminal if stdin is a file or a pipe" };
+        var both = new Option<bool>("--it", "--ti");
+        var command = new Command("exec", "Run a command in a unit or its container") { words, machine, tty, input, both, user };
         var app = new AppOption("The application of the unit, which may then have its short name");
         app.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -35,7 +37,10 @@ internal static class ExecCommand
             }
 
             bool isAtTerminal = context.IsInputTerminal && context.OutTerminal is not null;
-            bool hasTerminal = parsed.GetResult(tty) is { Implicit: false } ? parsed.GetValue(tty) : isAtTerminal;
+            bool hasTerminal = parsed.GetResult(tty) is { Implicit: false } ? parsed.GetValue(tty) : isAtTerminal || parsed.GetValue(both);
+
+            // A terminal would change the bytes of a file, and hide its end.
+            hasTerminal &= context.IsInputTerminal || !(parsed.GetValue(input) || parsed.GetValue(both));
             return await session.RunConnectedAsync(parsed, RunAsync, why => $"Error running the command in {all[0]}: {why}", cancel);
 
             async Task<int> RunAsync(FleetctlConnection connection)

@@ -29,10 +29,12 @@ internal static class ListCommand
         /// <summary>True without --fields. JSON then has all columns.</summary>
         public bool HasDefaultFields { get; init; }
 
-        /// <summary>A column that only people get, and the default column that it follows. Scripts rely on the default ones.</summary>
-        public (string Field, string After)? TerminalColumn { get; init; }
+        /// <summary>The columns that only people get, each with the one that it follows. Scripts rely on the default ones.</summary>
+        public (string Field, string After)[] TerminalColumns { get; init; } = [];
 
         public bool Lists(string unit) => App is null || App.Contains(unit);
+
+        public bool IsForPeople(AppletContext context) => context.OutTerminal is not null && HasDefaultFields && !HasNoLegend && !IsJson;
     }
 
     /// <summary>Runs the list command.</summary>
@@ -135,8 +137,8 @@ internal static class ListCommand
             return ExitCode.Success;
         }
 
-        bool isForPeople = context.OutTerminal is not null && request is { HasDefaultFields: true, HasNoLegend: false };
-        if (isForPeople && request.TerminalColumn is var (extra, after) && rows.Any(row => columns[extra](row) != "-"))
+        bool isForPeople = request.IsForPeople(context);
+        foreach (var (extra, after) in request.TerminalColumns.Where(one => isForPeople && rows.Any(row => columns[one.Field](row) != "-")))
         {
             chosen = [.. chosen.SelectMany(field => field == after ? (string[])[field, extra] : [field])];
         }

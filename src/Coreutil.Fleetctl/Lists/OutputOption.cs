@@ -1,7 +1,9 @@
-using System.Buffers;
 using System.CommandLine;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Coreutil.Core.CommandLine;
+using Coreutil.Etcd.Api;
 
 namespace Coreutil.Fleetctl.Lists;
 
@@ -18,15 +20,12 @@ public sealed class OutputOption
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(_form) == "json";
 
-    /// <summary>Returns one JSON value as one line with its line feed.</summary>
-    public static string Format(Action<Utf8JsonWriter> write)
-    {
-        var bytes = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(bytes))
-        {
-            write(json);
-        }
+    /// <summary>With JSON, the lines for people go to standard error, so that standard output has only the result.</summary>
+    public AppletContext ForMessages(ParseResult parsed, AppletContext context) =>
+        IsJson(parsed) ? context with { Out = context.Error, OutTerminal = context.ErrorTerminal } : context;
 
-        return $"{Encoding.UTF8.GetString(bytes.WrittenSpan)}\n";
-    }
+    public static JsonArray ArrayOf(IEnumerable<string> texts) => new([.. texts.Select(text => JsonValue.Create(text))]);
+
+    /// <summary>Returns one JSON value as one line with its line feed.</summary>
+    public static string Format(Action<Utf8JsonWriter> write) => $"{Encoding.UTF8.GetString(JsonWriting.Collect(write))}\n";
 }

@@ -17,11 +17,12 @@ internal sealed partial class ContainerFile(string directory)
     private readonly List<UnitOption> _fetches = [];
 
     /// <exception cref="FleetApiException">The file is refused. The message names each faulty line.</exception>
-    public static UnitFile Convert(string path, string text)
+    public static UnitFile Convert(string path, string text, BuildFile? build = null)
     {
         string unit = ContainerPaths.AsService(Path.GetFileName(path));
         var parsed = QuadletFiles.Parse(path, text);
-        var file = ContainerSection.AsStored(parsed.File);
+        var typed = parsed.File.Options.Select(one => build is not null && one.Name == "Image" ? one with { Value = build.Tags[0] } : one);
+        var file = ContainerSection.AsStored(new([.. typed]));
         var refusals =
             from problem in XFleetWarnings.FindInContainer(unit, file)
             where problem.IsRefusal

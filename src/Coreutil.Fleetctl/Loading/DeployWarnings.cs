@@ -15,7 +15,7 @@ public static class DeployWarnings
         var usedTemplates = names.Concat(stored.Select(unit => unit.Name)).Select(UnitName.Template).ToHashSet();
         var triggered = units.Select(unit => XFleetRequirements.Read(unit.Name, unit.File).Triggered).ToHashSet();
         triggered.UnionWith(stored.Select(unit => XFleetRequirements.Read(unit.Name, unit.File).Triggered));
-        foreach (var (name, path, file) in units)
+        foreach (var (name, path, file, _) in units)
         {
             if (app is not null && UnitName.IsTemplate(name) && InstanceCount.Read(file) is null && !usedTemplates.Contains(name))
             {

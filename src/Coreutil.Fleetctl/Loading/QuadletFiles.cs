@@ -30,7 +30,7 @@ internal static class QuadletFiles
 
         string path = Path.Combine(directory, name);
         string key = $"{section}Name";
-        var parsed = Parse(path, Read(path));
+        var parsed = Parse(path, Read(path) ?? "");
         foreach (var (option, line) in parsed.File.Options.Zip(parsed.Lines))
         {
             if (option.Section == section && option.Name != key && option is not { Name: "Driver", Value: "local" or "bridge" })
@@ -45,11 +45,12 @@ internal static class QuadletFiles
         return parsed.File.ListValues(section, key).LastOrDefault(LocalName.DerivedPrefix + Path.GetFileNameWithoutExtension(name));
     }
 
-    private static string Read(string path)
+    /// <summary>Returns null for a missing file.</summary>
+    public static string? Read(string path, Func<string, TextFile>? readText = null)
     {
         try
         {
-            return File.Exists(path) ? TypedUnitFile.Read(path).Text : "";
+            return File.Exists(path) ? (readText ?? TypedUnitFile.Read)(path).Text : null;
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {

@@ -43,14 +43,13 @@ internal static partial class SettingValue
     {
         if (!HasWords(option))
         {
-            value = option.Section == ContainerSection.Typed ? value.Replace("$", "$$", StringComparison.Ordinal) : value;
+            value = IsOfQuadlet(option) ? value.Replace("$", "$$", StringComparison.Ordinal) : value;
             bool hasNoSpecifiers = option.Section == XFleetRequirements.Section || Percentage().IsMatch(value);
             return hasNoSpecifiers ? value : value.Replace("%", "%%", StringComparison.Ordinal);
         }
 
         // Where the unit manager replaces no variables, fleet would still replace $FETCH_DIRECTORY.
-        bool hasVariables = option.Section == ContainerSection.Typed
-            || (option.Name != "Environment" && !LiteralCommand().IsMatch(option.Value));
+        bool hasVariables = IsOfQuadlet(option) || (option.Name != "Environment" && !LiteralCommand().IsMatch(option.Value));
         string escaped = string.Concat(value.Select(letter => letter switch
         {
             '%' => "%%",
@@ -63,9 +62,14 @@ internal static partial class SettingValue
         return needsQuotes && !isInQuotes ? $"\"{escaped}\"" : escaped;
     }
 
-    private static bool HasWords(UnitOption option) => option.Section == ContainerSection.Typed
-        ? ContainerKeys.Find(option.Name) is { HasWords: true }
-        : SettingWithWords().IsMatch(option.Name);
+    private static bool IsOfQuadlet(UnitOption option) => option.Section is ContainerSection.Typed or BuildFile.Section;
+
+    private static bool HasWords(UnitOption option) => option.Section switch
+    {
+        ContainerSection.Typed => ContainerKeys.Find(option.Name) is { HasWords: true },
+        BuildFile.Section => BuildFile.HasWords(option.Name),
+        _ => SettingWithWords().IsMatch(option.Name),
+    };
 
     [GeneratedRegex("^(Environment|Exec(Condition|Reload|St(art|op)(Pre|Post)?))$")]
     private static partial Regex SettingWithWords();

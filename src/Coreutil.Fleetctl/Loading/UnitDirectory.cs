@@ -11,6 +11,9 @@ internal sealed partial class UnitDirectory(bool readsContainers)
 {
     private const int HeadLength = 4096;
 
+    /// <summary>The word a.build has always meant a.build.service if that exists.</summary>
+    public static bool IsBuild(string path) => BuildFile.Is(path) && File.Exists(path) && !File.Exists($"{path}.service");
+
     /// <summary>Returns the unit files of a directory, or the one file that another path means.</summary>
     /// <exception cref="FleetApiException">The directory has none.</exception>
     public string[] Expand(string path)
@@ -64,7 +67,7 @@ internal sealed partial class UnitDirectory(bool readsContainers)
             return "fleet does not read this type: write .container files";
         }
 
-        if (!BeginsLikeUnit(path))
+        if (BuildFile.Is(path) || !BeginsLikeUnit(path))
         {
             return null;
         }

@@ -64,7 +64,7 @@ public static partial class UnitFileProblems
     /// <summary>Gives a container's section and its references to Quadlet's files their stored names. All lines stay.</summary>
     private static string AsService(string container)
     {
-        string text = TypedUnitFile.Tidy(container);
+        string text = BuiltImage().Replace(TypedUnitFile.Tidy(container), "Image=localhost/built");
         string[] lines = text.Split('\n');
         if (UnitFileParser.Parse(text) is UnitFileResult.Parsed parsed)
         {
@@ -91,4 +91,7 @@ public static partial class UnitFileProblems
 
     [GeneratedRegex(@"\.(container|network|volume)(?![\w.@-])")]
     private static partial Regex QuadletType();
+
+    [GeneratedRegex("""^[ \t]*Image[ \t]*=.*\.build"?[ \t]*$""", RegexOptions.Multiline)]
+    private static partial Regex BuiltImage();
 }

@@ -1,6 +1,7 @@
 using Coreutil.Core.Files;
 using Coreutil.Core.Portable;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
@@ -8,7 +9,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>A local unit file as the cluster will get it, except that its paths and its image have no checksums yet.</summary>
-public sealed record LocalUnit(string Name, string Path, UnitFile File);
+public sealed record LocalUnit(string Name, string Path, UnitFile File, BuildFile? Build = null);
 
 /// <summary>Turns local files into units for every command: it fills placeholders, converts containers, and warns of mistakes.</summary>
 /// <param name="placeholders">Null leaves each <c>@NAME@</c> as it is.</param>
@@ -26,15 +27,23 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
     /// <summary>With <c>--strict</c>, <see cref="LoadAllAsync"/> fails after a warning about a line.</summary>
     public bool IsStrict { get; init; }
 
+    /// <summary>Reads the files of <see cref="LoadAllAsync"/>. Null: they count as they are.</summary>
+    public Func<string, TextFile>? ReadText { get; set; }
+
     /// <summary>Loads files and directories, with all their warnings.</summary>
     /// <exception cref="FleetApiException">A file cannot be read, filled or converted.</exception>
     public async Task<List<LocalUnit>> LoadAllAsync(string[] paths, CancellationToken cancel)
     {
+        if (paths is [var first, ..] && paths.All(UnitDirectory.IsBuild))
+        {
+            throw new FleetApiException($"{first} is no unit: name the .container file that has it in Image=, or their directory");
+        }
+
         var units = new List<LocalUnit>();
         try
         {
             await WarnOfSkippedAsync(paths);
-            foreach (string path in paths.SelectMany(_directories.Expand))
+            foreach (string path in paths.Where(one => !UnitDirectory.IsBuild(one)).SelectMany(_directories.Expand))
             {
                 units.Add(await LoadFileAsync(path, cancel));
             }
@@ -54,6 +63,9 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
             await warnings.WriteLineAsync($"WARNING: --set {name} has no effect, because no file has @{name}@");
         }
 
+        // A unit that names the tag of a build would otherwise get the image from before that build.
+        var builds = units.Where(unit => unit.Build is not null).ToLookup(unit => PinnedImage.Read(unit.File)?.Name, unit => unit.Build);
+        units = units.ConvertAll(unit => unit with { Build = unit.Build ?? builds[PinnedImage.Read(unit.File)?.Name].FirstOrDefault() });
         return IsStrict && HasErrors ? throw new FleetApiException("--strict refuses the lines above: correct or remove them") : units;
     }
 
@@ -62,7 +74,11 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
     public LocalUnit Load(UnitSource source)
     {
         var (file, text) = Fill(source);
-        return new(source.Name, source.Path, source.IsContainer ? ContainerFile.Convert(source.Path, text) : file);
+        string? image = source.IsContainer ? ContainerSection.Of(source.Name, ContainerSection.AsStored(file))?.One("Image") : null;
+        var build = BuildFile.Is(image)
+            ? new BuildFile(Path.Combine(UnitSource.DirectoryOf(source.Path), image!), placeholders, ReadText)
+            : null;
+        return new(source.Name, source.Path, source.IsContainer ? ContainerFile.Convert(source.Path, text, build) : file, build);
     }
 
     /// <summary>Warns once for each file about lines that will have no effect. As in fleet 1.0, the unit is still created.</summary>
@@ -101,7 +117,7 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
 
     private async Task<LocalUnit> LoadFileAsync(string path, CancellationToken cancel)
     {
-        var source = UnitSource.Read(ContainerPaths.AsService(Path.GetFileName(path)), path)
+        var source = UnitSource.Read(ContainerPaths.AsService(Path.GetFileName(path)), path, ReadText)
             ?? throw new FleetApiException($"{path}: {(Permission.Hides(path) ? Permission.Denied : "no such file")}");
         var unit = Load(source);
         await WarnAsync(unit.Name, source, cancel);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
@@ -7,6 +8,7 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Older;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
@@ -18,6 +20,10 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
 {
     /// <summary>The engine enforces the time limits. fleetctl gives up only if no engine works.</summary>
     private static readonly TimeSpan _margin = TimeSpan.FromMinutes(2);
+
+    // What the cluster has answered so far.
+    private Deployment? _answer;
+    private OperationStatus? _end;
 
     /// <summary>True: a deployment without steps prints nothing.</summary>
     public bool IsQuietIfIdle { get; init; }
@@ -68,6 +74,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     /// <summary>Prints the answer to a request, follows the deployment, and returns the exit code.</summary>
     public async Task<int> ShowAsync(Deployment deployment, DeployRequest request, CancellationToken cancel)
     {
+        _answer = deployment;
         await AdmissionCheck.WarnAsync(context, deployment.Warnings);
         await TellNotesAsync(deployment, request);
         if (!deployment.Plan.HasChanges)
@@ -83,8 +90,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             await context.Error.WriteLineAsync($"WARNING: {Warning}");
         }
 
-        var removals = deployment.Plan.Removals.Select(one => (string[])[one.Unit, StepAction.Destroy, ShortHash(one.From), "-"]);
-        string[][] rows = [["UNIT", "CHANGE", "FROM", "TO"], .. deployment.Plan.Steps.Select(RowOf), .. removals];
+        string[][] rows = [["UNIT", "CHANGE", "FROM", "TO"], .. RowsOf(deployment.Plan)];
         string table = context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
         await context.Out.WritePaintedAsync(table, CancellationToken.None);
         if (deployment.Texts is { } texts)
@@ -135,7 +141,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         var read = deployment.Operation is { } id
             ? limit => api.Operations.ReadAsync(id, limit)
             : OlderOperations.Follow(api.Operations, deployment, request);
-        var end = await follower.FollowAsync(read, cancel);
+        var end = _end = await follower.FollowAsync(read, cancel);
         await TellDataAsync(deployment, request, cancel);
         await (hasFailed ? TellRestoreAsync(deployment, end, cancel) : AdmissionCheck.WarnAsync(context, end.Warnings));
 
@@ -151,6 +157,30 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
                 await TellCauseAsync(reason, limit => FailureReport.ReadAsync(api, deployment, limit), cancel);
             }
         }
+    }
+
+    /// <summary>Returns the line of <c>-o json</c>, or nothing if the cluster has made no plan.</summary>
+    public string FormatJson(bool isDryRun, string[] addresses)
+    {
+        if (_answer is not var (number, plan, _))
+        {
+            return "";
+        }
+
+        bool hasBegun = plan.HasChanges && !isDryRun;
+        string withoutRun = plan.HasChanges ? "planned" : "unchanged";
+        var changes = RowsOf(plan).Select(row => new JsonObject { ["unit"] = row[0], ["change"] = row[1] });
+        var result = new JsonObject
+        {
+            ["app"] = plan.App,
+            ["number"] = hasBegun ? number : null,
+            ["state"] = hasBegun ? $"{_end?.Phase ?? OperationPhase.Running}".ToLowerInvariant() : withoutRun,
+            ["error"] = _end?.Reason?.Text,
+            ["changes"] = new JsonArray([.. changes]),
+            ["addresses"] = OutputOption.ArrayOf(addresses),
+            ["expires"] = ListCommand.OrNull(ListCommand.TimeText(_answer.Expires)),
+        };
+        return $"{result.ToJsonString()}\n";
     }
 
     private static TimeSpan TimeoutOf(DeployPlan plan)
@@ -224,7 +254,8 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         }
 
         var follower = new OperationFollower(context, "Nothing was changed.", deployment.Plan.Pace.Timeout + _margin);
-        if ((await follower.FollowAsync(limit => api.Operations.ReadAsync(id, limit), cancel)).Reason is { } reason)
+        _end = await follower.FollowAsync(limit => api.Operations.ReadAsync(id, limit), cancel);
+        if (_end.Reason is { } reason)
         {
             throw new FleetApiException(reason.Text);
         }
@@ -260,6 +291,9 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             await context.Error.WriteLineAsync($"{kept.Unit} stays until you destroy it, because {kept.Note}.");
         }
     }
+
+    private static IEnumerable<string[]> RowsOf(DeployPlan plan) =>
+        plan.Steps.Select(RowOf).Concat(plan.Removals.Select(one => (string[])[one.Unit, StepAction.Destroy, ShortHash(one.From), "-"]));
 
     private static string[] RowOf(DeployStep planned)
     {

@@ -17,13 +17,15 @@ internal static class RouteReport
     /// <summary>The time in which an ingress loads a certificate that has come, and tries a new instance.</summary>
     private static readonly TimeSpan _ingressTimeout = TimeSpan.FromSeconds(5);
 
-    public static async Task TellAsync(IFleetApi api, AppletContext context, IEnumerable<LocalUnit> units, CancellationToken cancel)
+    /// <summary>Returns the addresses that are served.</summary>
+    public static async Task<string[]> TellAsync(
+        IFleetApi api, AppletContext context, IEnumerable<LocalUnit> units, CancellationToken cancel)
     {
         var services = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Route") is not null)
             .Select(unit => Instance.ServiceOf(unit.Name)).ToHashSet(StringComparer.Ordinal);
         if (services.Count == 0)
         {
-            return;
+            return [];
         }
 
         var (routes, ingresses) = await WaitForCertificatesAsync(api, context, services, cancel);
@@ -32,6 +34,7 @@ internal static class RouteReport
             await context.Error.WriteLineAsync($"WARNING: the ingress on {broken.Ip}: {broken.Error}");
         }
 
+        var served = new List<string>();
         foreach (var route in routes)
         {
             var now = context.Time.GetUtcNow();
@@ -44,8 +47,11 @@ internal static class RouteReport
             foreach (var same in serving.GroupBy(ingress => UrlOf(route, ingress), ingress => ingress.Ip))
             {
                 await context.Out.WriteLineAsync($"{same.Key} is served by {string.Join(", ", same.Order(StringComparer.Ordinal))}");
+                served.Add(same.Key);
             }
         }
+
+        return [.. served];
     }
 
     /// <summary>Returns all that the route lacks, and its warnings.</summary>

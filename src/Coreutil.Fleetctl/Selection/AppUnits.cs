@@ -3,6 +3,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
@@ -14,6 +15,8 @@ public sealed class AppUnits(string app, ImmutableArray<string> units)
     private readonly HashSet<string> _units = [.. units];
 
     public string Name => app;
+
+    public Preview? Preview { get; init; }
 
     /// <exception cref="FleetApiException">The fleetd knows no applications.</exception>
     public static async Task<AppEntry[]> ListAsync(IFleetApi api, CancellationToken cancel)

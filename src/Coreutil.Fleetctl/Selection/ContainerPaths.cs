@@ -5,7 +5,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleetctl.Selection;
 
 /// <summary>The file <c>web.container</c> is the unit <c>web.service</c>, and a command takes either name.</summary>
-internal static class ContainerPaths
+public static class ContainerPaths
 {
     private const string Ending = ".container";
 

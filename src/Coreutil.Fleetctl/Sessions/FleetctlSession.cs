@@ -84,7 +84,8 @@ internal sealed class FleetctlSession
     public async Task<int> RunConnectedAsync(ParseResult parsed, Func<FleetctlConnection, Task<int>> run, Func<string, string> describe, CancellationToken cancel)
     {
         cancel.ThrowIfCancellationRequested();
-        using var ssh = new SshClient(ReadSsh(parsed), Context);
+        string[] hosts = parsed.GetRequiredValue(_tunnel).Split(',', StringSplitOptions.TrimEntries);
+        using var ssh = new SshClient(ReadSsh(parsed, hosts), Context);
         IFleetApi api;
         try
         {
@@ -105,6 +106,7 @@ internal sealed class FleetctlSession
             try
             {
                 await WarnOfAgeAsync(api, cancel);
+                Context.Progress?.Reword = new HostNames(api, cancel).Insert;
                 return await run(new(api, ssh));
             }
             catch (FleetApiException failure) when (SshException.FindIn(failure) is { } cause)
@@ -240,9 +242,8 @@ internal sealed class FleetctlSession
     }
 
     /// <summary>A host without a user has that of the first one.</summary>
-    private ImmutableArray<SshSettings> ReadSsh(ParseResult parsed)
+    public ImmutableArray<SshSettings> ReadSsh(ParseResult parsed, string[] hosts)
     {
-        string[] hosts = parsed.GetRequiredValue(_tunnel).Split(',', StringSplitOptions.TrimEntries);
         var first = ReadSsh(parsed, hosts[0]) with { HasAlternative = hosts.Length > 1 };
         return [.. hosts.Select(host => first with { Tunnel = host })];
     }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics;
 using Coreutil.Core.Files;
 using Coreutil.Fleetctl.Ssh;
@@ -12,15 +11,9 @@ internal static class LocalCommand
     /// <exception cref="SshException">The program cannot be started.</exception>
     public static async Task<int> RunAsync(ImmutableArray<string> command, CancellationToken cancel)
     {
-        try
-        {
-            using var process = Process.Start(new ProcessStartInfo(ProgramPath.Find(command[0]), command.Skip(1))) ?? throw new SshException($"{command[0]} did not start");
-            await process.WaitForExitAsync(cancel);
-            return process.ExitCode;
-        }
-        catch (Win32Exception missing)
-        {
-            throw new SshException($"cannot start {command[0]}: {missing.Message}", missing);
-        }
+        using var process = new ProcessStartInfo(command[0], command.Skip(1))
+            .Start(missing => new SshException($"cannot start {command[0]}: {missing.Message}", missing));
+        await process.WaitForExitAsync(cancel);
+        return process.ExitCode;
     }
 }

@@ -39,6 +39,19 @@ internal sealed class IgnoreRule
         return [.. lines.Select(TrimEnd).Where(line => line is [not '#', ..]).Select(line => new IgnoreRule(directory, line))];
     }
 
+    /// <summary>Reads a <c>.dockerignore</c>, in which each pattern begins at the top of the context.</summary>
+    public static IgnoreRule[] ReadForBuild(string path, string context) =>
+    [
+        .. from line in File.Exists(path) ? TextFile.Read(path, MaxBytes).Lines : []
+           let pattern = line.Trim()
+           where pattern is [not '#', ..]
+           select new IgnoreRule(context, pattern.Insert(pattern.StartsWith('!') ? 1 : 0, "/")),
+    ];
+
+    /// <summary>True if the rule matches the entry, or a directory around it.</summary>
+    public bool Covers(FileSystemInfo? entry) =>
+        entry is not null && (Matches(entry, isDirectory: true) || Covers(Directory.GetParent(entry.FullName)));
+
     public bool Matches(FileSystemInfo entry, bool isDirectory)
     {
         if ((_needsDirectory && !isDirectory) || !entry.FullName.StartsWith(_base, StringComparison.Ordinal))

@@ -6,6 +6,7 @@ using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
@@ -17,16 +18,19 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
 {
     private readonly Dictionary<ImageName, (PinnedImage Image, string[] Volumes)> _pulled = [];
     private readonly Dictionary<ImageName, LocalImage> _local = [];
-    private readonly Dictionary<(ImageName Name, string Architecture), SavedImage> _saved = [];
+    private readonly Dictionary<(string Source, string? Architecture), SavedImage> _saved = [];
     private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
 
     /// <summary>The engines that this computer may have.</summary>
     public EngineClient[] Engines { get; init; } = [new(ContainerEngine.Docker, ["docker"]), new(ContainerEngine.Podman, ["podman"])];
 
+    /// <summary>With --no-build, the image of a build is the one that has its tag at present.</summary>
+    public bool SkipsBuilds { get; set; }
+
     public IEnumerable<Parcel> Parcels => _saved.Values.SelectMany(image => image.Parts);
 
     /// <exception cref="FleetApiException">The image cannot be had, or fits no machine.</exception>
-    public async Task<UnitFile> PinAsync(string unit, UnitFile given, CancellationToken cancel)
+    public async Task<UnitFile> PinAsync(string unit, UnitFile given, CancellationToken cancel, BuildFile? build = null)
     {
         var file = PinnedImage.Remove(given);
         if (PinnedImage.IsIn(given) || PinnedImage.Read(file) is not { Name: var name })
@@ -35,14 +39,14 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         }
 
         var container = ContainerSection.Of(unit, file)!;
-        bool isLocal = pushesAll || name.IsLocal || container.One("Pull") == "never";
+        bool isLocal = pushesAll || build is not null || name.IsLocal || container.One("Pull") == "never";
         if (!isLocal && container.One("Pull") == "missing" && await FindStoredAsync(unit, name, cancel) is { } stored)
         {
             return stored.AddTo(file);
         }
 
         var found = isLocal
-            ? await SaveAsync(name, await AskArchitecturesAsync(unit, file, name, cancel), cancel)
+            ? await SaveAsync(name, SkipsBuilds ? null : build, await AskArchitecturesAsync(unit, file, name, cancel), cancel)
             : _pulled.GetValueOrDefault(name, (Image: new PinnedImage(name), Volumes: Array.Empty<string>()));
         var answer = await AskAsync(unit, found.Image.AddTo(file), name, cancel);
         found = (found.Image with { Name = name with { Digest = answer.Digest } }, [.. found.Volumes.Union(answer.Volumes)]);
@@ -106,28 +110,39 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         return (await AskAsync(unit, pinned.AddTo(file), name, cancel)).Architectures ?? [];
     }
 
-    private async Task<(PinnedImage Image, string[] Volumes)> SaveAsync(ImageName name, string[] architectures, CancellationToken cancel)
+    private async Task<(PinnedImage Image, string[] Volumes)> SaveAsync(
+        ImageName name, BuildFile? build, string[] architectures, CancellationToken cancel)
     {
         try
         {
-            if (!_local.TryGetValue(name, out var local))
-            {
-                _local[name] = local = await LocalImage.FindAsync(name, Engines, cancel);
-            }
-
-            string architecture = local.ChooseArchitecture(architectures);
-            if (!_saved.TryGetValue((name, architecture), out var saved))
-            {
-                _saved[(name, architecture)] = saved = await local.SaveAsync(architecture, context, cancel);
-            }
+            var saved = await (build is null ? FindAsync(name, architectures, cancel) : BuildAsync(name, build, architectures, cancel));
 
             var sums = saved.Parts.Select(part => part.Sum);
             return (new(name) { Uploads = [.. sums], Architecture = saved.Configuration.Architecture }, saved.Configuration.Volumes);
         }
         catch (IOException failure)
         {
-            throw new FleetApiException($"cannot ship {name}: {failure.Message}", failure);
+            throw new FleetApiException($"cannot {(build is null ? $"ship {name}" : $"build {build.Name}")}: {failure.Message}", failure);
         }
+    }
+
+    private async Task<SavedImage> FindAsync(ImageName name, string[] architectures, CancellationToken cancel)
+    {
+        var local = _local[name] = _local.GetValueOrDefault(name) ?? await LocalImage.FindAsync(name, Engines, cancel);
+        var key = ($"{name}", Architecture: local.ChooseArchitecture(architectures));
+        return _saved[key] = _saved.GetValueOrDefault(key) ?? await local.SaveAsync(key.Architecture, context, cancel);
+    }
+
+    private async Task<SavedImage> BuildAsync(ImageName name, BuildFile build, string[] architectures, CancellationToken cancel)
+    {
+        if (architectures.Length > 1)
+        {
+            throw new IOException($"its unit may run on {string.Join(" and ", architectures)}: choose one kind with MachineMetadata=");
+        }
+
+        var key = (build.Name, Architecture: architectures.FirstOrDefault());
+        return _saved[key] =
+            _saved.GetValueOrDefault(key) ?? await new ImageBuild(build, context).RunAsync(name, key.Architecture, Engines, cancel);
     }
 
     /// <summary>A file with <c>ImageVolumes=</c> has made its choice.</summary>

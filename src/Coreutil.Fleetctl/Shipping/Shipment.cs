@@ -33,7 +33,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     {
         await Revision.RequireAsync(unit.File, cancel);
         var packed = _paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel);
-        return await Pins.PinAsync(unit.Name, packed, cancel);
+        return await Pins.PinAsync(unit.Name, packed, cancel, unit.Build);
     }
 
     /// <summary>Completes when a majority of the members has all that was packed.</summary>

@@ -1,3 +1,4 @@
+using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 
 namespace Coreutil.Fleetctl.Ssh;
@@ -6,29 +7,17 @@ namespace Coreutil.Fleetctl.Ssh;
 /// A stream that reads the output of ssh and writes to its input. Closing it ends ssh. If ssh ends before the first answer, the stream
 /// throws a <see cref="FleetApiException"/> with the cause. After an end or an I/O error the HTTP client would log in three more times.
 /// </summary>
-internal sealed class ProcessStream(TunnelProcess process, Action onNoAnswer) : Stream
+internal sealed class ProcessStream(TunnelProcess process, Action onNoAnswer) : ForwardStream
 {
     private bool _hasAnswered;
 
-    public override bool CanRead => true;
-
     public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     private Stream Output => process.Output;
 
     private Stream Input => process.Input;
 
-    public override int Read(byte[] buffer, int offset, int count) => Output.Read(buffer, offset, count);
+    public override int Read(Span<byte> buffer) => Output.Read(buffer);
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -65,10 +54,6 @@ internal sealed class ProcessStream(TunnelProcess process, Action onNoAnswer) : 
     public override void Flush() => Input.Flush();
 
     public override Task FlushAsync(CancellationToken cancellationToken) => Input.FlushAsync(cancellationToken);
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

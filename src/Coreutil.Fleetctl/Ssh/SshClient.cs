@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
@@ -50,6 +49,9 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
         await process.WaitForExitAsync(cancel);
         return process.ExitCode;
     }
+
+    /// <summary>Starts a command on the host of the tunnel, with pipes for its streams.</summary>
+    public Process StartCommand(string command) => Start(WithKnownHosts(Settings).CommandOnBastion(command), isPiped: true);
 
     /// <summary>Opens a stream through the tunnel. The target is a TCP address (<c>host:port</c>) or the path of a unix socket on the bastion.</summary>
     /// <remarks>If the host stays silent, this stream fails, and only later ones go to the next host. No byte is sent twice.</remarks>
@@ -147,15 +149,8 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
             start.Environment[SshAskApplet.InputVariable] = string.Create(CultureInfo.InvariantCulture, $"/proc/{Environment.ProcessId}/fd/0");
         }
 
-        try
-        {
-            start.FileName = ProgramPath.Find(start.FileName);
-            return Process.Start(start) ?? throw new SshException("ssh did not start");
-        }
-        catch (Win32Exception missing)
-        {
-            throw new SshException($"cannot start ssh: install OpenSSH's client (openssh-client): {missing.Message}", missing);
-        }
+        return start.Start(
+            missing => new SshException($"cannot start ssh: install OpenSSH's client (openssh-client): {missing.Message}", missing));
     }
 
     // ssh starts a program without arguments, so create a link whose name selects the applet.

@@ -74,6 +74,10 @@ internal sealed record SshSettings
         return words.ToImmutable();
     }
 
+    /// <summary>Returns the ssh arguments for a command in a login of its own, because a shared one keeps the user's old groups.</summary>
+    public ImmutableArray<string> CommandOnBastion(string command) =>
+        ToBastion(["-T", "-o", "ControlPath=none", "-o", "ServerAliveInterval=5"]).Add(command);
+
     /// <summary>Returns the ssh arguments for a stream from the bastion to a TCP address (<c>host:port</c>).</summary>
     public ImmutableArray<string> StreamThroughTunnel(string target) => ToBastion(["-W", target]);
 

@@ -1,9 +1,10 @@
+using Coreutil.Core.Files;
 using Coreutil.Proxy.Backends;
 
 namespace Coreutil.Proxy.Ingress;
 
 /// <summary>The body of an event stream. It ends in order when its instance stops, because every browser then connects again.</summary>
-internal sealed class EventStreamBody(Stream events, BackendDrain drain) : ReadOnlyBody
+internal sealed class EventStreamBody(Stream events, BackendDrain drain) : ForwardStream
 {
     private readonly CancellationToken _end = drain.StreamsEnd;
 

@@ -1,11 +1,12 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
+using Coreutil.Core.Files;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Proxy.Ingress;
 
 /// <summary>The body of a request over HTTP/2, which its <see cref="ClientPace"/> ends if it comes too slowly.</summary>
-internal sealed class UploadBody(Stream body, PipeReader reader, ClientPace pace) : ReadOnlyBody
+internal sealed class UploadBody(Stream body, PipeReader reader, ClientPace pace) : ForwardStream
 {
     private volatile bool _waitsForClient;
     private volatile bool _hasEnded;

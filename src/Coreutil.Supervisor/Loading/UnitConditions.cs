@@ -112,15 +112,5 @@ public static class UnitConditions
             [.. version.Split('-')[0].Split('.').Select(part => int.TryParse(part, System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out int number) ? number : 0)];
     }
 
-    private static string ReadFirst(string path)
-    {
-        try
-        {
-            return File.ReadLines(path).FirstOrDefault() ?? "";
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
+    private static string ReadFirst(string path) => SmallFile.TryReadText(path)?.Split('\n')[0] ?? "";
 }

@@ -49,18 +49,9 @@ internal static class HostCommand
         }
     }
 
-    private static Process Start(string program, IEnumerable<string> arguments)
-    {
-        try
-        {
-            return Process.Start(new ProcessStartInfo(ProgramPath.Find(program), arguments) { RedirectStandardOutput = true, RedirectStandardError = true })
-                ?? throw new SystemdException($"cannot run {program}");
-        }
-        catch (System.ComponentModel.Win32Exception missing)
-        {
-            throw new SystemdException($"cannot run {program}: {missing.Message}", missing);
-        }
-    }
+    private static Process Start(string program, IEnumerable<string> arguments) =>
+        new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
+            .Start(missing => new SystemdException($"cannot run {program}: {missing.Message}", missing));
 
     private static void End(Process process)
     {

@@ -218,6 +218,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         [
             .. Scope, _options.IsUser ? "--user-unit" : "--unit", name, "--no-pager", "-n", query.Since is null ? query.Lines.ToString(CultureInfo.InvariantCulture) : "all",
             .. query.Since is { } since ? (string[])[string.Create(CultureInfo.InvariantCulture, $"--since=@{since.ToUnixTimeSeconds()}")] : [],
+            .. query.Until is { } until ? (string[])[$"--until=@{until.ToUnixTimeSeconds()}"] : [],
             .. query.IsFollowing ? (string[])["-f"] : [],
             .. query.IsJson ? (string[])["--output=json", "--all", "--output-fields=MESSAGE,UNIT,USER_UNIT,_LINE_BREAK,PODMAN_EVENT"] : [],
         ],

@@ -25,7 +25,7 @@ internal static class GuideSite
     private const string UseStandIns = """
         set -e
         mkdir -p /etc/docker
-        echo '{ "insecure-registries": ["10.0.0.8:5000"], "registry-mirrors": ["http://10.0.0.8:5000"] }' >/etc/docker/daemon.json
+        echo '{ "insecure-registries": ["http://10.0.0.8:5000"], "registry-mirrors": ["http://10.0.0.8:5000"] }' >/etc/docker/daemon.json
         systemctl enable --now docker
         printf '%s=http://10.0.0.8:8080/\n' ALERT_URL HEARTBEAT_URL >/root/pager.env
         echo FLEET_ACME_URL=https://127.0.0.1:14000/dir >>/etc/default/fleet
@@ -38,7 +38,7 @@ internal static class GuideSite
         (await host.RunAsync(ServeImagesAndChat, TimeSpan.FromMinutes(6))).Of(ServeImagesAndChat);
     }
 
-    public static async Task<NspawnHost> BootAsync(HostNetwork network, int number)
+    public static async Task<NspawnHost> BootAsync(HostNetwork network, int number, string? name = null)
     {
         string[] binds =
         [
@@ -47,19 +47,26 @@ internal static class GuideSite
             BackupSite.ResticOf(number),
             Pebble.Bind,
         ];
-        var host = await network.BootAsync(number, binds: binds);
+        var host = await network.BootAsync(number, name, binds);
         await host.ShellAsync($"{UseStandIns}\n{BackupSite.WriteLogins}");
         return host;
     }
 
-    /// <summary>Boots a host whose user ann has a copy of a directory of n1. n1 gets her public key, and starts sshd.</summary>
-    public static async Task BootLaptopAsync(HostNetwork network, string project)
+    /// <summary>Boots a host whose user ann has fleetctl and Docker, logs in to the servers as root, and knows their keys.</summary>
+    public static async Task<NspawnHost> BootLaptopAsync(HostNetwork network, params NspawnHost[] servers)
     {
-        var server = network["n1"];
-        var laptop = await network.BootAsync(7, "laptop", $"{Published.Binary}:/usr/bin/fleetctl");
-        await laptop.ShellAsync("useradd -m ann && runuser -u ann -- ssh-keygen -q -t ed25519 -N '' -f /home/ann/.ssh/id_ed25519");
-        await Published.ShellAsync($"cp -a {server.Inside(project)} {laptop.Inside("/home/ann")}");
-        File.Copy(laptop.Inside("/home/ann/.ssh/id_ed25519.pub"), server.Inside("/root/id_ed25519.pub"));
-        await server.ShellAsync("systemctl start ssh");
+        var laptop = await BootAsync(network, 7, "laptop");
+        string key = await laptop.ShellAsync("""
+            set -e
+            tar -xzf /root/release/*-x64.tar.gz --strip-components 2 -C /usr/bin usr/bin/coreutil; ln -s coreutil /usr/bin/fleetctl
+            for n in 1 2 3; do echo 10.0.0.$n n$n; done >>/etc/hosts
+            useradd -m -G docker ann; cd ~ann; mkdir -p .ssh .fleetctl out/release; cp /root/*.env .; touch .fleetctl/known_hosts
+            cp /root/release/{install.sh,*.tar.gz*} out/release
+            ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; chown -R ann .; cat .ssh/*.pub
+            """);
+        await Task.WhenAll(servers.Select(server => server.ShellAsync(
+            $"cd /root; mkdir -p .ssh; echo '{key}' | tee id_ed25519.pub >.ssh/authorized_keys; systemctl enable --now ssh")));
+        await laptop.ShellAsync($"ssh-keyscan n{{1..{servers.Length}}} >~ann/.fleetctl/known_hosts");
+        return laptop;
     }
 }

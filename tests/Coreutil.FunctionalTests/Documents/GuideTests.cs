@@ -16,24 +16,23 @@ public sealed class GuideTests
     [Fact]
     public async Task The_README_and_the_guides_to_applications_lead_to_HTTPS_addresses()
     {
-        string[] sites = ["www", "api", "blog", "staging", "site", "wiki", "notes", "polls", "forum", "album"];
+        string[] sites = ["www", "api", "blog", "staging", "site", "wiki", "notes", "polls", "forum", "album", "pr-42"];
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.GuideRoot);
         await Task.WhenAll(GuideSite.StartInternetAsync(network), GuideSite.BootAsync(network, 1));
         var host = network["n1"];
         await Pebble.StartAsync(host, string.Join(' ', sites.Select(site => $"{site}.example.com")));
-        await host.ShellAsync("""
-            set -e
-            rm -f /etc/nginx/sites-enabled/default
-            mkdir -p /root/shop/app
-            echo 'require("http").createServer((_, to) => to.end("Welcome")).listen(process.env.PORT)' >/root/shop/app/server.js
-            """);
+        await host.ShellAsync("rm -f /etc/nginx/sites-enabled/default");
+        var laptop = await GuideSite.BootLaptopAsync(network, host);
+        await laptop.ShellAsync("install -d -o ann ~ann/shop; echo FROM nginx:1.28-alpine >~ann/shop/Dockerfile");
 
         await FollowAsync(network, "README.md", "docs/guides/applications.md");
-        await GuideSite.BootLaptopAsync(network, "/root/blog");
+        await host.ShellAsync("curl -s https://www.example.com/ | grep Welcome");
+        await Published.ShellAsync($"cp -a {host.Inside("/root/blog")} {laptop.Inside("/home/ann")}");
         await host.ShellAsync(BackupSite.SetVault);
         await FollowAsync(
             network,
             "docs/guides/remote.md",
+            "docs/guides/previews.md",
             "docs/guides/routes.md",
             "docs/guides/secrets.md",
             "docs/guides/jobs.md",
@@ -53,23 +52,31 @@ public sealed class GuideTests
         var booting = Task.WhenAll(Enumerable.Range(1, 4).Select(number => GuideSite.BootAsync(network, number)));
         await Task.WhenAll(booting, GuideSite.StartInternetAsync(network));
         var hosts = await booting;
-        await Pebble.StartAsync(hosts[0], "ca.example.com");
+        await Pebble.StartAsync(hosts[0], "hello.example.com");
+        var laptop = await GuideSite.BootLaptopAsync(network, hosts[..3]);
         using var reader = new Reader(network);
 
         await reader.FollowAsync("docs/start/first-steps.md");
+        await hosts[0].ShellAsync("curl -s -H Host:welcome.example.com 10.0.0.1 | grep Welcome && fleetctl destroy --app welcome");
+        await laptop.ShellAsync("sed -i s/Instances=1/Instances=3/ ~ann/hello/web@.service");
         await reader.FollowAsync(ClusterPage, "Join", "Run three instances");
         await hosts[2].CrashAsync();
         await reader.FollowAsync(ClusterPage, "Lose a machine");
         await hosts[2].RestartAsync();
-        await reader.FollowAsync(ClusterPage, "Bring it back");
+        await hosts[0].UntilAsync("fleetctl list-machines | grep 10.0.0.3");
+        await hosts[0].ShellAsync("fleetctl rebalance");
+        await Published.ShellAsync($"cp -r {laptop.Inside("/home/ann/hello")} {hosts[0].Inside("/root")}");
         await FollowAsync(
             network,
             "docs/guides/deployments.md",
             "docs/guides/monitoring.md",
             "docs/guides/upgrade.md",
             "docs/guides/machines.md",
-            "docs/guides/troubleshooting.md",
-            "docs/start/production.md");
+            "docs/guides/troubleshooting.md");
+        await laptop.ShellAsync("sed -i s,Route=http:,Route=https:, ~ann/hello/web@.service");
+        await reader.FollowAsync("docs/start/production.md");
+        await hosts[0].ShellAsync("curl -sf https://hello.example.com/ && coreutil setup check");
+        await hosts[1].ShellAsync("! docker volume inspect trial-data");
         await hosts[0].ShellAsync("fleetctl secret set copy /root/vault.env");
         await hosts[0].FailsAsync("coreutil setup --backup copy", "have the password of");
         await reader.FollowAsync(DataPage, "Back up", "Undo a mistake", "Move to another machine");

@@ -46,14 +46,15 @@ internal static partial class Page
             steps[^1] = IsUnfinished(last.Command) ? last with { Command = $"{last.Command}\n{text}" } : last with { Output = $"{last.Output}{text}\n" };
         }
 
-        return [.. steps.Concat(SavedFiles(markdown)).OrderBy(step => step.Line)];
+        var (user, host) = steps is [{ Host: "laptop" } first, ..] ? (first.User, first.Host) : ("root", "n1");
+        return [.. steps.Concat(SavedFiles(markdown, user, host)).OrderBy(step => step.Line)];
     }
 
     /// <summary>Returns the page without the code blocks that its test saves as files.</summary>
     public static string WithoutSavedFiles(string markdown) => SavedFile().Replace(markdown, "");
 
-    /// <summary>Returns a command on n1 for each code block that follows "Save … as `PATH`:".</summary>
-    private static IEnumerable<Step> SavedFiles(string markdown)
+    /// <summary>Returns a command for each code block that follows "Save … as `PATH`:".</summary>
+    private static IEnumerable<Step> SavedFiles(string markdown, string user, string host)
     {
         var sections = CodeLines(markdown).ToDictionary(line => line.Number, line => line.Section);
         foreach (Match file in SavedFile().Matches(markdown))
@@ -61,7 +62,7 @@ internal static partial class Page
             var text = file.Groups["text"];
             int number = markdown.AsSpan(0, text.Index).Count('\n') + 1;
             string command = $"install -D -m 644 /dev/stdin {file.Groups["path"].Value} <<'EOF'\n{text.Value}EOF";
-            yield return new(number, sections[number], "root", "n1", command, "");
+            yield return new(number, sections[number], user, host, command, "");
         }
     }
 

@@ -31,6 +31,16 @@ public sealed class PageTests
     }
 
     [Fact]
+    public void The_first_pages_reach_production_in_twelve_commands_without_a_login_on_a_server()
+    {
+        var pages = ((string[])["first-steps", "cluster", "production"]).Select(name => Page.Read($"docs/start/{name}.md"));
+        Step[] steps = [.. pages.SelectMany(page => Page.Steps(Page.WithoutSavedFiles(page)))];
+
+        Assert.All(steps, step => Assert.Equal("laptop", step.Host));
+        Assert.InRange(steps.Count(step => step.Section != "Try a restore"), 1, 12);
+    }
+
+    [Fact]
     public void The_figures_of_the_README_are_those_of_the_last_measurement()
     {
         string speed = Page.Read("README.md").Split("## Speed")[1].Split("\n## ")[0];

@@ -155,6 +155,7 @@ internal static class FleetTour
             GET /fleet/v1/x-deployments
             GET /fleet/v1/x-deployments/1
             GET /fleet/v1/x-apps
+            DELETE /fleet/v1/x-previews/1
             POST /fleet/v1/x-admission {"units":["a.service"]}
             POST /fleet/v1/x-deployments/1/abort
             POST /fleet/v1/x-units/a.service/stop

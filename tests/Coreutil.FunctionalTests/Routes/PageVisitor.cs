@@ -7,9 +7,9 @@ namespace Coreutil.FunctionalTests.Routes;
 /// One client of versioned.js. It loads the page with its files, posts a form, holds a slow download, and asks for the protected path
 /// without a login. Its requests go to the ingresses in turn.
 /// </summary>
-internal sealed class PageVisitor(RouteSite site, string host) : IDisposable
+internal sealed class PageVisitor(string[] ingresses, string host, SocketsHttpHandler handler) : IDisposable
 {
-    private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromMinutes(1) };
+    private readonly HttpClient _client = new(handler) { Timeout = TimeSpan.FromMinutes(1) };
     private readonly List<(string Version, bool IsWhole)> _loads = [];
     private int _requests;
 
@@ -59,8 +59,8 @@ internal sealed class PageVisitor(RouteSite site, string host) : IDisposable
 
     private async Task<(HttpStatusCode Status, string Body)> SendAsync(string path, string name, string? form = null)
     {
-        int port = site.Ports[Interlocked.Increment(ref _requests) % site.Ports.Length].Http;
-        using var request = new HttpRequestMessage(form is null ? HttpMethod.Get : HttpMethod.Post, $"http://127.0.0.1:{port}{path}");
+        string ingress = ingresses[Interlocked.Increment(ref _requests) % ingresses.Length];
+        using var request = new HttpRequestMessage(form is null ? HttpMethod.Get : HttpMethod.Post, $"http://{ingress}{path}");
         (request.Headers.Host, request.Content) = (name, form is null ? null : new StringContent(form));
         using var response = await _client.SendAsync(request);
         return (response.StatusCode, await response.Content.ReadAsStringAsync());

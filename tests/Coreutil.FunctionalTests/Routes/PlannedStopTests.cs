@@ -132,7 +132,8 @@ public sealed class PlannedStopTests : IAsyncDisposable
 
     private async Task VisitBesideAsync(string command, int changes = 0)
     {
-        using var visitor = new PageVisitor(_site, "a.test");
+        string[] ingresses = [.. _site.Ports.Select(port => $"127.0.0.1:{port.Http}")];
+        using var visitor = new PageVisitor(ingresses, "a.test", new() { UseProxy = false });
         var operation = _site.RunAsync($"set -o pipefail; sleep 1; {command}");
         var visits = visitor.RunBesideAsync(operation);
         while (await Task.WhenAny(visits, Task.Delay(5000)) != visits)

@@ -32,6 +32,8 @@ internal static class SlowTests
         new(Pace.Long, typeof(GuideTests)),
         new(Pace.Long, typeof(ShopTests)),
         new(Pace.Long, typeof(FailoverTests)),
+        new(Pace.Long, typeof(RemoteSetupTests)),
+        new(Pace.Long, typeof(PreviewTests)),
         new(Pace.Long, typeof(ExampleTests)),
         new(Pace.Long, typeof(FeedsTests)),
         new(Pace.Long, typeof(ContainerUnitTests)),

@@ -31,6 +31,16 @@ internal static class EarlierRelease
         return host;
     }
 
+    /// <summary>Installs the release with its own install.sh, whose list of files the next one needs.</summary>
+    public static async Task InstallByScriptAsync(NspawnHost host)
+    {
+        await Published.ShellAsync($"tar -C {_files} -c usr | gzip -1 >{host.Inside("/root/earlier.tar.gz")}");
+        await host.ShellAsync("""
+            cd /root && sha256sum earlier.tar.gz >earlier.tar.gz.sha256 &&
+            sh <(tar -xzOf earlier.tar.gz usr/lib/coreutil/install.sh) earlier.tar.gz
+            """);
+    }
+
     /// <summary>Prints nothing and succeeds if a process runs the installed program.</summary>
     public static string RunsInstalled(string processId) => $"cmp /usr/bin/coreutil /proc/{processId}/exe";
 

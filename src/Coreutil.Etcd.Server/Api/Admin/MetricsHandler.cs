@@ -30,13 +30,7 @@ internal sealed class MetricsHandler(
         {
             var memory = GC.GetGCMemoryInfo();
             writer.WriteStartObject();
-            writer.WriteStartArray("cmdline"u8);
-            foreach (string argument in Environment.GetCommandLineArgs())
-            {
-                writer.WriteStringValue(argument);
-            }
-
-            writer.WriteEndArray();
+            writer.WriteStrings("cmdline", Environment.GetCommandLineArgs());
             writer.WriteNumber("file_descriptor_limit"u8, ProcessStatus.DescriptorLimit());
             writer.WriteStartObject("memstats"u8);
             writer.WriteNumber("Alloc"u8, GC.GetTotalMemory(forceFullCollection: false));

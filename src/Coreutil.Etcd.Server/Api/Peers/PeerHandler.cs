@@ -140,9 +140,9 @@ internal sealed class PeerHandler(
             {
                 writer.WriteStartObject();
                 writer.WriteNumber("id"u8, known.Id);
-                Member.WriteUrls(writer, "peerURLs", known.PeerUrls);
+                writer.WriteStrings("peerURLs", known.PeerUrls);
                 writer.WriteString("name"u8, known.Name);
-                Member.WriteUrls(writer, "clientURLs", known.ClientUrls);
+                writer.WriteStrings("clientURLs", known.ClientUrls);
                 writer.WriteEndObject();
             }
 

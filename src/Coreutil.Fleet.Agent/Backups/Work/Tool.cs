@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
@@ -106,25 +105,18 @@ internal sealed record Tool(string Program, TimeProvider Time)
 
     private Process Start(IEnumerable<string> arguments)
     {
-        try
+        var start = new ProcessStartInfo(Program, arguments)
         {
-            var start = new ProcessStartInfo(ProgramPath.Find(Program), arguments)
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-                WorkingDirectory = Directory ?? "/",
-            };
-            foreach (var (name, value) in Variables.Append(new("LC_ALL", "C")))
-            {
-                start.Environment[name] = value;
-            }
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = Directory ?? "/",
+        };
+        foreach (var (name, value) in Variables.Append(new("LC_ALL", "C")))
+        {
+            start.Environment[name] = value;
+        }
 
-            return Process.Start(start)!;
-        }
-        catch (Win32Exception failure)
-        {
-            throw new IOException($"cannot run {Program} ({failure.Message}): install it", failure);
-        }
+        return start.Start(failure => new IOException($"cannot run {Program} ({failure.Message}): install it", failure));
     }
 }

@@ -86,15 +86,5 @@ public sealed partial class EngineCare(MachineImages images, string machineId, T
         static IEnumerable<string> NamesIn(string line) => line.Split(' ')[^1].Split(',').Where(name => !name.Contains('/'));
     }
 
-    private async Task TryAsync(Task step)
-    {
-        try
-        {
-            await step;
-        }
-        catch (Exception failure) when (ExpectedFailure.Is(failure))
-        {
-            _failures.Add(failure.Message);
-        }
-    }
+    private Task<bool> TryAsync(Task step) => ExpectedFailure.TryAsync(step, reason => _failures.Add(reason));
 }

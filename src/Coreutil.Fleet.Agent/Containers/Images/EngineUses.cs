@@ -9,6 +9,9 @@ public sealed class EngineUses(TimeProvider time)
     /// <summary>So many unused versions of each image stay, so that a rollback needs no transfer.</summary>
     private const int KeptVersions = 2;
 
+    /// <summary>So many unused networks wait for their full age, because Docker has addresses for only about 30.</summary>
+    private const int KeptNetworks = 4;
+
     private static readonly TimeSpan _imageAge = TimeSpan.FromDays(7);
     private static readonly TimeSpan _networkAge = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan _containerAge = TimeSpan.FromSeconds(20);
@@ -75,10 +78,10 @@ public sealed class EngineUses(TimeProvider time)
                 from version in versions.Index()
                 where version.Index >= KeptVersions || AgeOf(version.Item) >= _imageAge
                 select version.Item;
-            return new(
-                [.. present.Containers.Except(needed.Containers).Where(name => AgeOf(name) >= _containerAge)],
-                [.. images],
-                [.. present.Networks.Except(needed.Networks).Where(name => AgeOf(name) >= _networkAge)]);
+            var networks = present.Networks.Except(needed.Networks).OrderBy(AgeOf)
+                .Where((name, index) => AgeOf(name) >= (index < KeptNetworks ? _networkAge : _containerAge));
+            var containers = present.Containers.Except(needed.Containers).Where(name => AgeOf(name) >= _containerAge);
+            return new([.. containers], [.. images], [.. networks]);
         }
     }
 

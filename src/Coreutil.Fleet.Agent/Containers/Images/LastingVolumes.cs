@@ -36,6 +36,13 @@ public sealed class LastingVolumes(string directory)
         return File.Exists(file) ? Find(File.ReadAllLines(file), Last) : null;
     }
 
+    /// <summary>Removes the notes that lead to a deleted volume.</summary>
+    public void Forget(string volume)
+    {
+        string[] files = Directory.Exists(directory) ? Directory.GetFiles(directory) : [];
+        Array.ForEach(Array.FindAll(files, file => Find(File.ReadAllLines(file), Last) == volume), File.Delete);
+    }
+
     private static string? Find(string[] notes, string key) =>
         Array.Find(notes, note => note.StartsWith($"{key} ", StringComparison.Ordinal))?[(key.Length + 1)..];
 

@@ -66,29 +66,18 @@ public sealed class CertificateLoop(
         foreach (var (host, call) in _calls.Where(one => one.Value.IsCompleted).ToArray())
         {
             _calls.Remove(host);
-            await IgnoreExpectedFailureAsync(call);
+            await ExpectedFailure.TryAsync(call);
         }
 
         if (registry.IsLive && registry.Snapshot is var snapshot && FindKeeper(snapshot) == machineId)
         {
-            await IgnoreExpectedFailureAsync(KeepAsync(snapshot, cancel));
+            // The heartbeats log the failures of etcd, and the next pass finds the same work.
+            await ExpectedFailure.TryAsync(KeepAsync(snapshot, cancel));
         }
     }
 
     private static string? FindKeeper(RegistrySnapshot snapshot) => snapshot.Machines.Values
         .Where(machine => machine is { Ingress: not null, LeavesWith: null }).MaxBy(machine => machine.Ingress!.HasAcme)?.Id;
-
-    private static async Task IgnoreExpectedFailureAsync(Task work)
-    {
-        try
-        {
-            await work;
-        }
-        catch (Exception failure) when (ExpectedFailure.Is(failure))
-        {
-            // The heartbeats log the failures of etcd, and the next pass finds the same work.
-        }
-    }
 
     private async Task KeepAsync(RegistrySnapshot snapshot, CancellationToken cancel)
     {
@@ -153,7 +142,8 @@ public sealed class CertificateLoop(
         var now = time.GetUtcNow();
         bool isValid = record.Issuer is not null && now < record.Expires;
         bool isPausing = record.OrderedFrom is not null && now < record.RetryAt + _memory;
-        if (isValid || isPausing || CertificateRules.HasRecentOrder(record, now))
+        bool isOfEndedPreview = registry.Snapshot.Previews.Values.Any(preview => !preview.IsActive && preview.Hosts.Contains(host));
+        if (!isOfEndedPreview && (isValid || isPausing || CertificateRules.HasRecentOrder(record, now)))
         {
             return;
         }

@@ -60,7 +60,8 @@ internal sealed class ImageVolumeRule : IAdmissionRule
                 return ($", which {successor.Name} would lack: keep the name, or first move the files into a Volume=", Weight.Always);
             }
 
-            return (", which only a unit of this name gets again", Weight.Warning);
+            bool isOfPreview = outcome.Proposal.Before.FindPreviewOf(present) is not null;
+            return isOfPreview ? null : (", which only a unit of this name gets again", Weight.Warning);
         }
 
         if (wanted is not { ImageVolumes: { AreLasting: true } volumes, Container: { } container } || IsCovered(container, volumes, volume))

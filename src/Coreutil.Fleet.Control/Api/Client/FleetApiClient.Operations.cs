@@ -39,6 +39,9 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 
     public Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) => CallAsync<AppEntry[]>(HttpMethod.Get, "x-apps", null, cancel);
 
+    public Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel) =>
+        CallAsync<PreviewEnd>(HttpMethod.Delete, $"x-previews/{Uri.EscapeDataString(id)}", null, cancel);
+
     public Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) =>
         CallAsync<ClusterEvent[]>(HttpMethod.Get, "x-changes", null, cancel);
 

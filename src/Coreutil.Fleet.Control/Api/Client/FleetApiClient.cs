@@ -145,6 +145,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         string path = PathOnMachine(name, "journal", machineId) + string.Create(
             CultureInfo.InvariantCulture,
             $"&lines={query.Lines}&follow={(query.IsFollowing ? "true" : "false")}&since={query.Since?.ToUnixTimeSeconds()}");
+        path += query.Until is { } until ? $"&until={until.ToUnixTimeSeconds()}" : "";
         var reply = await SendAsync(HttpMethod.Get, query.IsJson ? $"{path}&output=json" : path, null, cancel);
         try
         {

@@ -45,15 +45,8 @@ internal static class CallerName
 
     private static uint ReadLoginUser(uint process)
     {
-        try
-        {
-            string text = File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{process}/loginuid"));
-            return uint.TryParse(text, CultureInfo.InvariantCulture, out uint user) ? user : NoLogin;
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
-        {
-            // The process has ended or is in another namespace, or the kernel keeps no login users.
-            return NoLogin;
-        }
+        // The process may have ended or be in another namespace, and the kernel may keep no login users.
+        string? text = SmallFile.TryReadText(string.Create(CultureInfo.InvariantCulture, $"/proc/{process}/loginuid"));
+        return uint.TryParse(text, CultureInfo.InvariantCulture, out uint user) ? user : NoLogin;
     }
 }

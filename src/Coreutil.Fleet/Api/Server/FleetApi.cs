@@ -151,7 +151,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-images"] => parts.Images.AnswerAsync(http),
             ["x-data", "sizes"] => parts.DataFiles.AnswerSizesAsync(http),
             ["x-data", "presence"] => parts.DataFiles.AnswerPresenceAsync(http),
-            ["x-data", ..] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
+            ["x-data" or "x-previews", ..] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-usage"] => parts.Usage.AnswerAsync(http),
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;
@@ -83,6 +84,12 @@ internal sealed class LocalUnitHandler(
         if (await FindMachineAsync(http, name, isJournal: what == "journal") is not { } where)
         {
             await ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, "unit does not exist");
+            return;
+        }
+
+        if (http.Request.Query.ContainsKey("until") && registry.Snapshot.Machines.GetValueOrDefault(where)?.Revision < Revisions.Release06)
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status400BadRequest, "the unit's machine is too old for --until: upgrade it");
             return;
         }
 
@@ -172,15 +179,17 @@ internal sealed class LocalUnitHandler(
         {
             IsJson = http.Request.Query["output"] == "json",
         };
-        if (http.Request.Query["since"].ToString() is { Length: > 0 } since)
+        foreach (string bound in ((string[])["since", "until"]).Where(one => !string.IsNullOrEmpty(http.Request.Query[one])))
         {
-            if (!uint.TryParse(since, NumberStyles.None, CultureInfo.InvariantCulture, out uint seconds))
+            if (!uint.TryParse(http.Request.Query[bound], NumberStyles.None, CultureInfo.InvariantCulture, out uint seconds))
             {
-                await ApiReply.RefuseAsync(http, StatusCodes.Status400BadRequest, "since must be a Unix time in seconds, between 1970 and 2106");
+                string reason = $"{bound} must be a Unix time in seconds, between 1970 and 2106";
+                await ApiReply.RefuseAsync(http, StatusCodes.Status400BadRequest, reason);
                 return;
             }
 
-            query = query with { Since = DateTimeOffset.FromUnixTimeSeconds(seconds) };
+            var time = DateTimeOffset.FromUnixTimeSeconds(seconds);
+            query = bound == "since" ? query with { Since = time } : query with { Until = time };
         }
 
         http.Response.ContentType = "text/plain; charset=utf-8";

@@ -45,6 +45,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("GET", ["x-deployments", var number, "texts"]) => await operations.ReadTextsAsync(Number(number), cancel),
                 ("POST", ["x-admission"]) => await WithBodyAsync(http, json.AdmissionRequest, operations.JudgeAsync),
                 ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
+                ("DELETE", ["x-previews", var id]) => await WithoutBodyAsync(http, () => Recorded().EndPreviewAsync(id, cancel)),
                 ("GET", ["x-changes"]) => await operations.ListChangesAsync(cancel),
                 ("GET", ["x-failover"]) => await operations.ForecastAsync(query["machineID"].FirstOrDefault(), cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),

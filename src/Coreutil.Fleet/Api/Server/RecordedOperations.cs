@@ -63,6 +63,18 @@ internal sealed class RecordedOperations(
         return deployment;
     }
 
+    public async Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel)
+    {
+        var before = registry.Snapshot.Previews.GetValueOrDefault(id);
+        var end = await operations.EndPreviewAsync(id, cancel);
+        if (before is { IsActive: true })
+        {
+            caller.Record($"destroy --app {before.App}");
+        }
+
+        return end;
+    }
+
     public async Task<DeployStatus> AbortAsync(int number, CancellationToken cancel)
     {
         bool hadFailed = registry.Snapshot.Deployments.GetValueOrDefault(number)?.Progress.Failure is not null;

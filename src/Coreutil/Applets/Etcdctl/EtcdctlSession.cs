@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text;
 using System.Text.Json;
@@ -134,8 +133,6 @@ internal sealed class EtcdctlSession(AppletContext context)
         writer.WriteString("action"u8, action);
         writer.WriteString(kind, name);
     });
-
-    public static void WriteList(Utf8JsonWriter writer, string name, ImmutableArray<string> items) => Member.WriteUrls(writer, name, items);
 
     /// <summary>True if --strict is set in addition to -o json. Upstream etcdctl ignores -o for some commands (ls, directories), so they need both.</summary>
     public bool IsStrictJson(ParseResult parsed) => IsJson(parsed) && parsed.GetValue(Options.Strict);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Coreutil.Core.Files;
@@ -31,19 +30,13 @@ internal static class ChildProgram
 
     private static Process Start(ImmutableArray<string> words, Dictionary<string, string> variables)
     {
-        try
+        var start = new ProcessStartInfo(words[0], words[1..]) { RedirectStandardInput = true };
+        foreach (var (name, value) in variables)
         {
-            var start = new ProcessStartInfo(ProgramPath.Find(words[0]), words[1..]) { RedirectStandardInput = true };
-            foreach (var (name, value) in variables)
-            {
-                start.Environment[name] = value;
-            }
+            start.Environment[name] = value;
+        }
 
-            return Process.Start(start)!;
-        }
-        catch (Win32Exception failure)
-        {
-            throw new Failure($"cannot run {GoQuote.Quote(words[0])}: {Marshal.GetPInvokeErrorMessage(failure.NativeErrorCode)}");
-        }
+        return start.Start(
+            failure => new Failure($"cannot run {GoQuote.Quote(words[0])}: {Marshal.GetPInvokeErrorMessage(failure.NativeErrorCode)}"));
     }
 }

@@ -21,6 +21,17 @@ internal static class SetupApplet
         Summary = "install etcd, fleet and confd as services that start at boot",
         ManSection = 8,
         CreateCommand = CreateCommand,
+        Style = CommandLineStyle.ModernWith(new("""
+            Common options: --ingress --private-ports --acme-email --backup --address --group
+            Joining and upgrading: --join --token --wait --force --rolling
+            The ingress: --ingress-ports --ingress-trusted-proxies --ingress-proxy-protocol --ingress-log --acme-url
+            An existing etcd 3: --etcd --etcd-ca-file --etcd-cert-file --etcd-key-file --etcd-user --etcd-password-file
+            Machines: list check invite token remove leave
+            Backups: backup restore
+            $ coreutil setup --ingress --private-ports --acme-email you@example.com
+            $ coreutil setup invite --machines 2
+            $ fleetctl setup --release out/release root@n1 root@n2 root@n3 -- --ingress
+            """)),
     };
 
     private static Command CreateCommand(AppletContext context)
@@ -38,10 +49,11 @@ internal static class SetupApplet
             Description = "send the cluster's daily backups to the restic repository in this secret",
             HelpName = "SECRET",
         };
+        var isRolling = new Option<bool>("--rolling") { Description = "take turns with other members, and wait for the cluster's health" };
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group, member.EnableV3,
-            member.Wait, member.ClosePorts, member.AllowPorts, bridges, backup,
+            member.Wait, member.ClosePorts, member.AllowPorts, bridges, backup, isRolling,
             CreateInvite(context),
             new TokenCommand(context, Declaration.Name, FindPlace, _ => "coreutil setup").Create(),
             LeaveCommand.Create(context, Declaration.Name, FindPlace),
@@ -65,7 +77,7 @@ internal static class SetupApplet
         }
 
         Task SetUpAsync(MemberChoices choices, ParseResult parsed, CancellationToken cancel) =>
-            SetupCommand.RunAsync(context, Complete(choices, parsed), parsed.GetValue(backup), cancel);
+            SetupCommand.RunAsync(context, Complete(choices, parsed), parsed.GetValue(backup), parsed.GetValue(isRolling), cancel);
 
         MemberChoices Complete(MemberChoices choices, ParseResult parsed) =>
             choices with { Etcd = etcd.Read(parsed), Bridges = parsed.GetValue(bridges) };

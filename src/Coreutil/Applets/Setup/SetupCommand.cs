@@ -1,6 +1,7 @@
 using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Rolling;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Jobs;
@@ -10,7 +11,8 @@ namespace Coreutil.Applets.Setup;
 /// <summary>Sets up this machine, and prints the steps and the result.</summary>
 internal static class SetupCommand
 {
-    internal static async Task RunAsync(AppletContext context, MemberChoices choices, string? backupSecret, CancellationToken cancel)
+    internal static async Task RunAsync(
+        AppletContext context, MemberChoices choices, string? backupSecret, bool isRolling, CancellationToken cancel)
     {
         if (backupSecret is { Length: > 0 } && !SecretVersion.IsName(backupSecret))
         {
@@ -19,7 +21,9 @@ internal static class SetupCommand
 
         RestorePlan.RefuseIfInterrupted(LocalCluster.Root);
         var steps = new SetupSteps(context.ExecutablePath, Report, context.Progress, context.Time);
-        var result = await steps.RunAsync(choices, cancel);
+        var result = isRolling
+            ? await new RollingSetup(Report, context.Time).RunAsync(() => steps.RunAsync(choices, cancel), cancel)
+            : await steps.RunAsync(choices, cancel);
         if (backupSecret is not null)
         {
             await SendBackupsAsync(context, backupSecret, cancel);

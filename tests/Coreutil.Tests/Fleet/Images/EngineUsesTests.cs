@@ -31,8 +31,19 @@ public sealed class EngineUsesTests
     }
 
     [Fact]
+    public void Only_four_unused_networks_keep_their_addresses()
+    {
+        var present = new EngineContent([], [], ["a", "b", "c", "d", "e", "f"]);
+        Assert.Empty(_uses.FindSurplus(present).All);
+
+        _time.Advance(TimeSpan.FromSeconds(20));
+
+        Assert.Equal(2, _uses.FindSurplus(present).Networks.Length);
+    }
+
+    [Fact]
     public void Each_image_keeps_two_versions_of_its_own() =>
-        Assert.Empty(_uses.FindSurplus(new([], ["web:2", "web:1", "db:2", "db:1"], [])).All);
+            Assert.Empty(_uses.FindSurplus(new([], ["web:2", "web:1", "db:2", "db:1"], [])).All);
 
     [Fact]
     public void The_things_of_a_unit_begin_to_age_when_it_leaves()

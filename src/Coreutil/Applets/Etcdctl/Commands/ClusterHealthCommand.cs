@@ -161,7 +161,7 @@ internal static class ClusterHealthCommand
             writer.WriteString("host"u8, member.PeerHost);
             writer.WriteString("health"u8, state);
             writer.WriteString("url"u8, url);
-            Member.WriteUrls(writer, "failures", failures);
+            writer.WriteStrings("failures", failures);
             writer.WriteString("reason"u8, health.Reason ?? "");
             writer.WriteString("doubt"u8, health.Doubt ?? "");
             writer.WriteEndObject();

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Import;
 using Coreutil.Etcd.Server.Settings;
 
@@ -72,6 +73,6 @@ internal static class ImportDataCommand
         writer.WriteNumber("users"u8, report.Users);
         writer.WriteNumber("roles"u8, report.Roles);
         writer.WriteBoolean("authentication"u8, report.IsAuthenticationEnabled);
-        EtcdctlSession.WriteList(writer, "warnings", report.Warnings);
+        writer.WriteStrings("warnings", report.Warnings);
     }
 }

@@ -210,8 +210,8 @@ internal static class MemberCommand
             writer.WriteStartObject();
             writer.WriteString("id"u8, member.IdText);
             writer.WriteString("name"u8, member.Name);
-            Member.WriteUrls(writer, "peerURLs", member.PeerUrls);
-            Member.WriteUrls(writer, "clientURLs", member.ClientUrls);
+            writer.WriteStrings("peerURLs", member.PeerUrls);
+            writer.WriteStrings("clientURLs", member.ClientUrls);
             if (leader is not null)
             {
                 writer.WriteBoolean("isLeader"u8, member.Id == leader);

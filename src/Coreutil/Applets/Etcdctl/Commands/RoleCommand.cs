@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Net;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
@@ -68,8 +69,8 @@ internal static class RoleCommand
                     writer.WriteString("role"u8, role.Role);
                     writer.WriteStartObject("permissions"u8);
                     writer.WriteStartObject("kv"u8);
-                    EtcdctlSession.WriteList(writer, "read", role.Read);
-                    EtcdctlSession.WriteList(writer, "write", role.Write);
+                    writer.WriteStrings("read", role.Read);
+                    writer.WriteStrings("write", role.Write);
                     writer.WriteEndObject();
                     writer.WriteEndObject();
                 });
@@ -89,7 +90,7 @@ internal static class RoleCommand
             async (roles, _, limit) =>
             {
                 var all = await roles.RolesAsync(limit);
-                session.Answer(parsed, string.Concat(all.Select(role => role + "\n")), writer => EtcdctlSession.WriteList(writer, "roles", all));
+                session.Answer(parsed, string.Concat(all.Select(role => role + "\n")), writer => writer.WriteStrings("roles", all));
                 return ExitCode.Success;
             },
             cancel));

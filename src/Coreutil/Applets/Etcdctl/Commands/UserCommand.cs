@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
@@ -56,7 +57,7 @@ internal static class UserCommand
                     writer =>
                     {
                         writer.WriteString("user"u8, user);
-                        EtcdctlSession.WriteList(writer, "roles", roles);
+                        writer.WriteStrings("roles", roles);
                     });
                 return ExitCode.Success;
             },
@@ -74,7 +75,7 @@ internal static class UserCommand
             async (users, _, limit) =>
             {
                 var all = await users.UsersAsync(limit);
-                session.Answer(parsed, string.Concat(all.Select(user => user + "\n")), writer => EtcdctlSession.WriteList(writer, "users", all));
+                session.Answer(parsed, string.Concat(all.Select(user => user + "\n")), writer => writer.WriteStrings("users", all));
                 return ExitCode.Success;
             },
             cancel));

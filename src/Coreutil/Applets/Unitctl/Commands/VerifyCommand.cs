@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.RegularExpressions;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
@@ -11,12 +12,15 @@ using Coreutil.Units.Files;
 namespace Coreutil.Applets.Unitctl.Commands;
 
 /// <summary>Checks unit files without unitd, so that errors are found before a unit runs.</summary>
-internal static class VerifyCommand
+internal static partial class VerifyCommand
 {
+    /// <summary>Stands for the application if the user names none.</summary>
+    private const string AnyApp = "app";
+
     public static Command Create(UnitctlSession session)
     {
         var files = new Argument<string[]>("FILE") { Arity = ArgumentArity.OneOrMore };
-        var command = new Command("verify", "Check unit files, and print each problem with its line and its consequence") { files };
+        var command = new Command("verify", "Check unit files or directories, and print each problem with its line") { files };
         var app = new AppOption("Check the files as 'fleetctl deploy --app' would");
         app.AddTo(command);
         var values = new ValueOptions(command);
@@ -26,7 +30,7 @@ internal static class VerifyCommand
         {
             string[] paths = parsed.GetRequiredValue(files);
             bool isDeployment = app.Read(parsed) is not null || values.AreGiven(parsed) || paths.Any(Directory.Exists);
-            bool isClean = isDeployment
+            bool isClean = isDeployment || paths.All(BuildFile.Is)
                 ? await VerifyDeploymentAsync(parsed, paths, cancel)
                 : await VerifyFilesAsync(session.Context, paths, parsed.GetValue(isStrict), cancel);
             return isClean ? ExitCode.Success : ExitCode.Failure;
@@ -37,8 +41,10 @@ internal static class VerifyCommand
         {
             try
             {
-                var loader = values.CreateLoader(parsed, app.Read(parsed), session.Context.Out, parsed.GetValue(isStrict));
-                await DeployTrial.RunAsync(session.Context, await loader.LoadAllAsync(paths, cancel), app.Read(parsed), cancel);
+                string? name = app.Read(parsed) ?? (paths.Any(HasOnlyContainers) ? AnyApp : null);
+                var loader = values.CreateLoader(parsed, name, session.Context.Out, parsed.GetValue(isStrict));
+                loader.ReadText = name is null ? ReadForAnyApp : null;
+                await DeployTrial.RunAsync(session.Context, await loader.LoadAllAsync(paths, cancel), name, cancel);
                 return !loader.HasErrors;
             }
             catch (FleetApiException refused)
@@ -49,16 +55,27 @@ internal static class VerifyCommand
         }
     }
 
+    /// <summary>Such a directory can only be deployed with --app.</summary>
+    private static bool HasOnlyContainers(string path) => Directory.Exists(path)
+        && Directory.GetFiles(path, "*", new EnumerationOptions()) is var files
+        && files.Any(ContainerPaths.IsContainer) && !files.Any(UnitName.HasType);
+
+    private static TextFile ReadForAnyApp(string path) => TypedUnitFile.Read(path).Edit(text => AppPlaceholder().Replace(text, AnyApp));
+
+    [GeneratedRegex("(?<!@)@APP@")]
+    private static partial Regex AppPlaceholder();
+
     private static async Task<bool> VerifyFilesAsync(AppletContext context, string[] files, bool isStrict, CancellationToken cancel)
     {
         var verifier = new UnitVerifier(HostFacts.Specifiers());
         var sources = new List<UnitSource>();
         bool isClean = true;
-        foreach (string file in files)
+        // A .build file is checked together with the container that names it.
+        foreach (string file in files.Where(one => !BuildFile.Is(one) || !files.Any(ContainerPaths.IsContainer)))
         {
             try
             {
-                var text = TypedUnitFile.Read(file);
+                var text = ReadForAnyApp(file);
                 isClean &= await VerifyFileAsync(context, verifier, file, text, isStrict);
                 if (UnitSource.Parse(file, text) is UnitFileResult.Parsed parsed)
                 {
@@ -115,7 +132,7 @@ internal static class VerifyCommand
     {
         try
         {
-            var units = sources.Select(new UnitLoader(context.Out).Load)
+            var units = sources.Select(new UnitLoader(context.Out) { ReadText = ReadForAnyApp }.Load)
                 .Select(unit => unit with { File = LocalFetch.AsUploaded(unit.File) });
             await DeployTrial.RunAsync(context, [.. units], app: null, cancel);
         }

@@ -116,7 +116,7 @@ public sealed class ImportTests : IDisposable
     [InlineData("`environment`:{`KEY_FILE`:`/run/secrets/a`}", "Environment=KEY_FILE=/run/secrets/a")]
     [InlineData("`environment`:{`UPSTREAM`:`web`,`UNSET`:null}", "Environment=UPSTREAM=web")]
     [InlineData("`cap_add`:[`CHOWN`,`KILL`],`cap_drop`:[`ALL`]", "AddCapability=CHOWN\nAddCapability=KILL\nDropCapability=ALL")]
-    [InlineData("`read_only`:true,`init`:true,`stop_signal`:`SIGINT`", "ReadOnly=true\nRunInit=true\nStopSignal=SIGINT")]
+    [InlineData("`read_only`:true,`init`:true,`stop_signal`:`SIGINT`", "RunInit=true\nStopSignal=SIGINT\nPodmanArgs=--read-only=true")]
     [InlineData("`deploy`:{`resources`:{`limits`:{`pids`:9,`memory`:`1048576`,`cpus`:2}}}", "PidsLimit=9\nMemory=1m\nPodmanArgs=--cpus=2")]
     [InlineData("`labels`:{`a`:`1%`},`logging`:{`options`:{`b`:`2`}},`sysctls`:{`c`:`3`}", "Label=a=1%%\nLogOpt=b=2\nSysctl=c=3")]
     [InlineData("`working_dir`:`/%h/$$A/@B@`", "WorkingDir=/%%h/$$A/@@B@@")]

@@ -36,6 +36,8 @@ internal sealed class ScriptedOperations : IOperationsApi
     public Task<Dictionary<string, string>> ReadTextsAsync(int number, CancellationToken cancel) =>
         throw new NotSupportedException();
 
+    public Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel) => throw new NotSupportedException();
+
     public Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) => throw new NotSupportedException();
 
     public Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) => throw new NotSupportedException();

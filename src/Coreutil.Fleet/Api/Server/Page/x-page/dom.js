@@ -3,9 +3,12 @@ export const $ = id => document.getElementById(id);
 
 export const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
 
+// The name of an image or a path has no blanks, so it may wrap after a slash, a colon or an underscore.
+const withBreaks = text => text.split(/(?<=[/:_])/).flatMap(part => [part, make('wbr')]);
+
 // Unchanged text stays in place, so that a selection survives and a screen reader does not repeat it.
 export function write(element, text, style = element.className) {
-  if (element.textContent !== text) element.textContent = text;
+  if (element.textContent !== text) element.replaceChildren(...(style === 'fact' && text ? withBreaks(text) : [text ?? '']));
   element.className = style;
 }
 

@@ -2,7 +2,8 @@
 // Trouble has a group of its own, because the healthy units of one application would push the trouble of the next off the page.
 import { compare, count, number, toneOf } from './format.js';
 
-const isInTrouble = unit => ['bad', 'busy'].includes(toneOf(unit.state));
+const isLeaving = unit => !unit.wanted && ['stopping', 'unready'].includes(unit.state);
+const isInTrouble = unit => ['bad', 'busy'].includes(toneOf(unit.state)) && !unit.isChanging && !isLeaving(unit);
 
 function troubleGroup(units) {
   const style = units.some(unit => toneOf(unit.state) === 'bad') ? 'bad' : 'busy';

@@ -1,7 +1,7 @@
-namespace Coreutil.Fleet.Fetching;
+namespace Coreutil.Core.Files;
 
-/// <summary>A stream that can only be read, from its start to its end.</summary>
-internal abstract class ForwardStream : Stream
+/// <summary>A stream that is read from its start to its end. It supports only what a subclass overrides.</summary>
+public abstract class ForwardStream : Stream
 {
     public override bool CanRead => true;
 
@@ -11,13 +11,9 @@ internal abstract class ForwardStream : Stream
 
     public override long Length => throw new NotSupportedException();
 
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
+    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
-    public abstract override int Read(Span<byte> buffer);
+    public override int Read(Span<byte> buffer) => throw new NotSupportedException();
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 

@@ -1,0 +1,67 @@
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
+using Coreutil.Fleet.Scheduling;
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api;
+
+// Lists the applications, and writes the records of previews.
+public sealed partial class RegistryOperations
+{
+    public async Task<AppEntry[]> ListAppsAsync(CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        var units = snapshot.Jobs.Values.Where(job => job.App is not null).ToLookup(job => job.App!, job => job.Name);
+        var previews = snapshot.Previews.Values.Where(preview => !preview.IsRemoved).Select(preview => preview.App);
+        var names = units.Select(app => app.Key).Union(previews);
+        return [.. names.Select(app => new AppEntry(app, [.. units[app]], snapshot.FindPreview(app)))];
+    }
+
+    public async Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        if (snapshot.Previews.GetValueOrDefault(id) is not { } preview)
+        {
+            return new(IsRemoved: true, Warnings: []);
+        }
+
+        await (preview.IsActive ? BeginEndAsync(preview, cancel) : Task.CompletedTask);
+        var warnings =
+            from holder in preview.Holders
+            let reason = holder.Value.Length > 0 ? holder.Value : "it does not answer, or a unit is still stopping"
+            select $"{DataTexts.Label(holder.Key, ClusterState.Of(snapshot))} deletes its data later: {reason}";
+        return new(preview.IsRemoved, [.. warnings]);
+    }
+
+    /// <summary>It takes turns with the application's deployments, so no unit is created after the end.</summary>
+    internal Task BeginEndAsync(Preview preview, CancellationToken cancel)
+    {
+        var end = EndOf(preview);
+        var ended = preview with { Ended = time.GetUtcNow() };
+        var change = new Change<bool>(new(end.Title, Reservation.Of([new(end.Resource)])), limit => WriteAsync(preview, ended, limit));
+        return NewGate().PassAsync(_ => change, cancel);
+    }
+
+    private static Blocker EndOf(Preview preview) => new($"the removal of the preview {preview.App}", Claims.Application(preview.App));
+
+    /// <summary>Comes before the deployment's own writes, so its first unit finds the record, and a failed one expires too.</summary>
+    private async Task<Deployment> RenewAsync(
+        Deployment deployment, DeployRequest request, DeploymentPlanner planner, CancellationToken cancel)
+    {
+        var present = planner.Snapshot.FindPreview(request.App);
+        var next = PreviewRules.Plan(request, planner.Scope, planner.Snapshot, time.GetUtcNow());
+        if (PreviewRules.Describe(present, next) is not { } remark)
+        {
+            return deployment;
+        }
+
+        await (request.IsDryRun ? Task.CompletedTask : WriteAsync(present, next, cancel));
+        return deployment with { Expires = next?.Deadline, Remarks = [.. deployment.Remarks ?? [], remark] };
+    }
+
+    private async Task<bool> WriteAsync(Preview? present, Preview? wanted, CancellationToken cancel) =>
+        await RegistryCall.RunAsync(registry.ChangePreviewAsync(present, wanted, cancel))
+            ? true
+            : throw Busy(new("a change of the preview", Claims.Application((present ?? wanted)!.App)));
+}

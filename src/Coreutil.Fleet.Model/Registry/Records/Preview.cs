@@ -1,0 +1,29 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace Coreutil.Fleet.Registry.Records;
+
+/// <summary>
+/// An application that removes itself. A machine deletes data only while it reads a record with that data's <paramref name="Id"/> and an
+/// end. So a missing record, as after <c>--expire never</c> or a restore, deletes nothing, and neither does a name that is used again.
+/// </summary>
+/// <param name="Lifetime">Each deployment puts the deadline this far ahead.</param>
+/// <param name="Hosts">The hosts that it alone has routed, and that had no certificate before.</param>
+/// <param name="EarlierData">The keys of the data that an earlier application of this name has left.</param>
+/// <param name="Deadline">Null after a restore of the cluster, until a user gives a new one.</param>
+public sealed record Preview(
+    string Id, string App, TimeSpan Lifetime, string[] Hosts, string[] EarlierData, DateTimeOffset? Deadline = null)
+{
+    /// <summary>When its removal has begun. Nothing takes that back.</summary>
+    public DateTimeOffset? Ended { get; init; }
+
+    /// <summary>The name is free again. The record stays for its <see cref="Holders"/>.</summary>
+    public bool IsRemoved { get; init; }
+
+    [JsonIgnore]
+    public bool IsActive => Ended is null;
+
+    /// <summary>The machines with data to delete. Each has the reason why it cannot, or an empty text.</summary>
+    [JsonIgnore]
+    public IReadOnlyDictionary<string, string> Holders { get => field ?? ImmutableDictionary<string, string>.Empty; init; }
+}

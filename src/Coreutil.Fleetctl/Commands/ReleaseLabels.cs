@@ -1,0 +1,50 @@
+using System.CommandLine;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Portable;
+using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Registry;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleetctl.Commands;
+
+/// <summary>Adds to a deployment what is in no unit file, and so changes no hash: its commit, its message and its expiry.</summary>
+internal sealed class ReleaseLabels
+{
+    private readonly Option<string?> _message = new("--message", "-m") { Description = "A message for 'fleetctl history'" };
+    private readonly Option<string?> _expire = new("--expire")
+    {
+        Description = "Remove a new application and its data this long after its last deployment: a time such as 72h, or never",
+    };
+
+    public ReleaseLabels(Command command) => Array.ForEach([_message, _expire], command.Add);
+
+    /// <param name="path">One of the deployed files or directories.</param>
+    public DeployRequest Apply(DeployRequest request, ParseResult parsed, string path) => request with
+    {
+        Commit = FindCommit(Path.GetFullPath(path)),
+        Message = parsed.GetValue(_message) is { } text ? Shorten(PlainText.Of(text.Trim().Split('\r', '\n')[0])) : null,
+        Expire = parsed.GetValue(_expire) switch
+        {
+            null => null,
+            "never" => TimeSpan.Zero,
+            [.., >= 'a'] time when TimeSpanText.TryParse(time, out var lifetime) && lifetime > TimeSpan.Zero => lifetime,
+            var other => throw new FleetApiException($"--expire takes a time with its unit, such as 72h or 3d, or never, not '{other}'"),
+        },
+    };
+
+    /// <summary>A pipeline passes the message of a commit, whose length must not fail a release.</summary>
+    private static string Shorten(string line) =>
+        string.Concat(line.Take(DeployPlan.MaxMessage - (char.IsLowSurrogate(line.ElementAtOrDefault(DeployPlan.MaxMessage)) ? 1 : 0)));
+
+    /// <summary>Returns null outside a checkout, and without git.</summary>
+    private static string? FindCommit(string path)
+    {
+        if (!Path.Exists(Path.Combine(path, ".git")))
+        {
+            return Path.GetDirectoryName(path) is { } parent ? FindCommit(parent) : null;
+        }
+
+        return PosixShell.TryRun($"git -C {ShellWord.Quote(path)} describe --always --dirty --exclude='*'");
+    }
+}

@@ -1,0 +1,162 @@
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using Coreutil.FunctionalTests.Backups;
+using Coreutil.FunctionalTests.Routes;
+using Coreutil.FunctionalTests.Units;
+using Coreutil.FunctionalTests.Upgrades;
+
+namespace Coreutil.FunctionalTests.Laptop;
+
+/// <summary>docs/reference/remote-setup.md, through real sshds.</summary>
+public sealed class RemoteSetupTests
+{
+    private const string Setup = "fleetctl setup --release /root/release";
+
+    // The first call of each step on each host loses its connection, and so do the later calls of that run.
+    private const string CuttingSsh = """
+        #!/bin/bash
+        [ ! -e /root/is-cut ] || exit 255
+        cat >/root/input
+        step=$({ echo "${@: -2}"; tail -n 1 /root/input | sed 's/NODE_TOKEN=[^;]*//'; } | md5sum)
+        if grep -qsF -- "$step" /root/steps; then exec /usr/bin/ssh "$@" </root/input; fi
+        echo "$step" >>/root/steps
+        touch /root/is-cut
+        /usr/bin/ssh "$@" < <(head -c 5M /root/input) >/dev/null 2>/root/said &
+        for _ in {1..50}; do sleep 0.1; [ ! -s /root/said ] && [ -n "$(jobs -r)" ] || break; done
+        kill -9 $! 2>/dev/null
+        exit 255
+        """;
+
+    [Fact]
+    public async Task Hosts_form_a_cluster_through_cut_connections_and_never_a_second_one()
+    {
+        await using var network = await HostNetwork.StartAsync(root: NspawnHost.NetworkRoot);
+        var laptop = await BootLaptopAsync(network, Published.Binary);
+        var hosts = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => BootAsync(network, number)));
+        await hosts[1].ShellAsync("mv /usr/sbin/nft /root");
+        await hosts[2].ShellAsync("mv /etc/sudoers.d/ann /root");
+        const string Form = $"{Setup} ann@n1 n2 n3 --network 10.0.0.0/24 -- --private-ports --ingress";
+
+        string faults = await TypeAsync(laptop, $"! yes yes | {Setup} ann@n1 n2 n3 n4 n5 -- --private-ports");
+        Assert.Matches("(?s)n3: ann cannot use sudo.*n5: ssh has no connection.*n2: .*'apt-get install -y nftables'", faults);
+        await hosts[1].ShellAsync("mv /root/nft /usr/sbin");
+        await hosts[2].ShellAsync("mv /root/ann /etc/sudoers.d");
+        await laptop.FailsAsync($"{Setup} ann@n1 n5", "Nothing was changed");
+        await TypeAsync(laptop, $"{Setup} --dry-run ann@n1 n2 | grep 'n1: begin a cluster'");
+        await hosts[0].ShellAsync("test ! -e /usr/bin/coreutil");
+
+        await RepeatThroughCutsAsync(laptop, Form);
+        await TypeAsync(laptop, "test $(fleetctl --tunnel ann@n3,n2 list-machines --no-legend | wc -l) = 3");
+        Assert.Equal(3, Regex.Count(await TypeAsync(laptop, Form), "nothing was changed"));
+        await hosts[1].ShellAsync("! journalctl | grep NODE_TOKEN");
+
+        await TypeAsync(laptop, $"{Setup} root@n4");
+        await laptop.FailsAsync($"{Setup} root@n1 n4", "n4: it belongs to another cluster than n1");
+
+        await hosts[0].CrashAsync();
+        await BootAsync(network, 1, "reinstalled");
+        await Task.WhenAll(hosts[1..].Append(laptop).Select(host => host.ShellAsync("ip neighbour flush all")));
+        await laptop.FailsAsync(Form, "n1: its host key is not");
+        string refusal = await TypeAsync(laptop, $"ssh-keygen -f /root/.fleetctl/known_hosts -R n1 && ! yes yes | {Form}");
+        await hosts[1].ShellAsync(Regex.Match(refusal, "run '(coreutil setup remove .*)' on n2").Groups[1].Value);
+        Assert.Equal(3, Regex.Count(await TypeAsync(laptop, Form), @"member\s+up"));
+    }
+
+    [Fact]
+    public async Task The_managed_client_upgrades_the_last_release_and_adds_a_worker_without_a_failed_visit()
+    {
+        await using var network = await EarlierRelease.StartNetworkAsync(NspawnHost.WebRoot);
+        var laptop = await BootLaptopAsync(network, Published.Client());
+        var hosts = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => BootAsync(network, number)));
+        await laptop.ShellAsync("ssh-keyscan n{1..4} >/root/.fleetctl/known_hosts");
+        await Task.WhenAll(hosts[..3].Select(EarlierRelease.InstallByScriptAsync));
+        await hosts[0].ShellAsync("coreutil setup --ingress --private-ports");
+        string[] lines = await SetupTests.InviteAsync(hosts[0], 2);
+        await Task.WhenAll(lines.Select((line, index) => hosts[index + 1].ShellAsync($"{line} --ingress")));
+        File.Copy(PageVisitor.Program.Split(' ')[1], hosts[0].Inside("/root/site.js"));
+        await hosts[0].ShellAsync("""
+            set -e; cd /root
+            unit() { printf '%s\n' [Service] 'ExecStart=node ${FETCH_DIRECTORY}/site.js' [X-Fleet] Fetch=./site.js Port=auto "$@"; }
+            unit Check=/up Instances=2 Route=http://a.test RoutePassword=none >web@.service
+            unit Check=/up Route=http://a.test/admin RoutePassword=team >staff.service
+            echo ann:open | fleetctl secret set team; fleetctl deploy --wait 0s *.service
+            """);
+
+        using var visitor = new PageVisitor(["n1", "n2", "n3"], "a.test", await ConnectThroughAsync(laptop));
+        const string Upgrade = $"{Setup} root@n1,n2,n3 --worker n4";
+        bool isLongRun = TestSetting.Of("COREUTIL_SOAK", 0) == 1;
+        await visitor.RunBesideAsync(isLongRun ? RepeatThroughCutsAsync(laptop, Upgrade) : TypeAsync(laptop, Upgrade));
+
+        TestContext.Current.TestOutputHelper!.WriteLine($"{visitor}");
+        Assert.Empty(visitor.Failures);
+        string version = File.ReadLines($"{Published.Root}/VERSION").First();
+        await hosts[0].ShellAsync("ls /var/backups/coreutil/*/backup.json && coreutil setup list | grep 'n4.*worker.*up'");
+        await Task.WhenAll(hosts.Select(host => host.ShellAsync($"""
+            coreutil --version | grep -F {version} && {EarlierRelease.RunsInstalled("$(systemctl show -P MainPID fleet)")}
+            """)));
+
+        await TypeAsync(laptop, "fleetctl setup --worker root@n4 -- --metadata disk=ssd");
+        await hosts[0].UntilAsync("fleetctl list-machines | grep disk=ssd");
+
+        // Another upgrade has the turn, until its key expires.
+        await hosts[0].ShellAsync(
+            "etcdctl -C unix:///run/etcd-root/etcd.sock set --ttl 10 /_coreos.com/fleet/x-registry/setup-turn 10.0.0.3");
+        await hosts[0].ShellAsync("coreutil setup --rolling 2>&1 | grep 'waiting for the setup of 10.0.0.3'");
+    }
+
+    /// <summary>This process is outside the hosts' network, so the laptop passes its connections on, without any retry.</summary>
+    private static async Task<SocketsHttpHandler> ConnectThroughAsync(NspawnHost laptop)
+    {
+        await laptop.ShellAsync("""
+            for host in n1 n2 n3; do systemd-run --socket-property=ListenStream=/run/$host /lib/systemd/systemd-socket-proxyd $host:80; done
+            """);
+        return new()
+        {
+            UseProxy = false,
+            ConnectCallback = async (target, cancel) =>
+            {
+                var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                await socket.ConnectAsync(new UnixDomainSocketEndPoint(laptop.Inside($"/run/{target.DnsEndPoint.Host}")), cancel);
+                return new NetworkStream(socket, ownsSocket: true);
+            },
+        };
+    }
+
+    private static async Task<string> TypeAsync(NspawnHost laptop, string command)
+    {
+        string output = (await laptop.RunAsync($"exec 2>&1; {command}", TimeSpan.FromMinutes(10))).Of(command);
+        TestContext.Current.TestOutputHelper!.WriteLine($"$ {command}\n{output}");
+        return output;
+    }
+
+    /// <summary>Each run may fail only by its cut.</summary>
+    private static Task<string> RepeatThroughCutsAsync(NspawnHost laptop, string command) => TypeAsync(laptop, $"""
+        install -D /dev/stdin /root/cutting/ssh <<'END'
+        {CuttingSsh}
+        END
+        until PATH=/root/cutting:$PATH {command}; do rm /root/is-cut || exit; done
+        wc -l /root/steps && test $(wc -l </root/steps) -gt 15
+        """);
+
+    private static async Task<NspawnHost> BootLaptopAsync(HostNetwork network, string client)
+    {
+        var laptop = await network.BootAsync(7, "laptop", $"{client}:/usr/bin/fleetctl", $"{await Published.Release}:/root/release");
+        await laptop.ShellAsync("""
+            for n in {1..5}; do echo 10.0.0.$n n$n; done >>/etc/hosts
+            mkdir -p /root/.ssh /root/.fleetctl; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
+            """);
+        return laptop;
+    }
+
+    private static async Task<NspawnHost> BootAsync(HostNetwork network, int number, string? name = null)
+    {
+        var host = await network.BootAsync(number, name);
+        await host.ShellAsync($"""
+            set -e
+            useradd -p '*' -m ann; echo 'ann ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ann; mkdir -p /root/.ssh ~ann/.ssh
+            echo '{await network["laptop"].ShellAsync("cat /root/.ssh/*.pub")}' | tee /root/.ssh/authorized_keys >~ann/.ssh/authorized_keys
+            rm -f /etc/ssh/ssh_host_*; ssh-keygen -q -t ecdsa -N '' -f /etc/ssh/ssh_host_ecdsa_key; systemctl restart ssh
+            """);
+        return host;
+    }
+}

@@ -1,0 +1,116 @@
+using System.Text.Json;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Import;
+using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Shipping;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+
+namespace Coreutil.Tests.Applets.Fleetctl.Containers;
+
+// docs/reference/builds.md. P stands for the project's directory.
+public sealed class BuildFileTests : IDisposable
+{
+    private const string Head = "[Build]\nImageTag=localhost/web\n";
+
+    private readonly string _project = Directory.CreateTempSubdirectory("build").FullName;
+    private readonly Screen _screen = new();
+
+    public BuildFileTests()
+    {
+        Directory.CreateDirectory($"{_project}/units");
+        File.WriteAllText($"{_project}/Dockerfile", "");
+    }
+
+    public void Dispose() => Directory.Delete(_project, recursive: true);
+
+    [Theory]
+    [InlineData("SetWorkingDirectory=..", "P")]
+    [InlineData("File=../Dockerfile", "P")]
+    [InlineData("File=Dockerfile\r\nSetWorkingDirectory = ..\r", "P")]
+    [InlineData("File=../Dockerfile\nSetWorkingDirectory=unit\nPull=newer", "--pull|P/units")]
+    [InlineData("File=../Dockerfile\nBuildArg=OLD=1\nBuildArg=\nBuildArg=\"A=5%% b\" C", "--build-arg=A=5% b|--build-arg=C|P")]
+    public async Task The_keys_become_the_arguments_of_the_engine(string lines, string end) =>
+        Assert.Equal($"--tag=localhost/web|--file=P/Dockerfile|{end}", ArgumentsOf(await LoadAsync($"\uFEFF{Head}{lines}")));
+
+    [Theory]
+    [InlineData("Arch=arm64", "web.build:3: Arch= is not among")]
+    [InlineData("BuildArg=A=%i", "web.build:3: BuildArg= has a specifier")]
+    [InlineData("Pull=true", "is not always")]
+    [InlineData("[Buidl]\nTarget=a", "belongs into [Build]")]
+    [InlineData("ImageTag=", "needs a valid ImageTag=")]
+    [InlineData("", "needs SetWorkingDirectory=")]
+    [InlineData("SetWorkingDirectory=unit", "units has no Dockerfile")]
+    public async Task A_mistake_is_named(string lines, string reason) =>
+        (await Assert.ThrowsAsync<FleetApiException>(() => LoadAsync(Head + lines))).Message.Says(reason);
+
+    [Fact]
+    public async Task A_unit_that_names_the_tag_gets_the_build_too()
+    {
+        await File.WriteAllTextAsync($"{_project}/units/migrate.container", "[Container]\nImage=localhost/web:latest");
+
+        Assert.NotNull(await LoadAsync($"{Head}File=../Dockerfile"));
+    }
+
+    [Theory]
+    [InlineData("**/fleet-secrets", true)]
+    [InlineData("units/\r\n", true)]
+    [InlineData("*\n!src", true)]
+    [InlineData("fleet-secrets", false)]
+    [InlineData("# **/fleet-secrets", false)]
+    [InlineData("**/fleet-secrets\n!units", false)]
+    public async Task No_build_gets_the_secrets_of_an_import(string ignored, bool builds)
+    {
+        await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{_project}/units/fleet-secrets")}/db.env", "");
+        await File.WriteAllTextAsync($"{_project}/.dockerignore", ignored);
+        var build = new ImageBuild(await LoadAsync($"{Head}File=../Dockerfile\nBuildArg=UNSET"), _screen.Context);
+        var stopped = new EngineClient(ContainerEngine.Podman, ["false"]);
+        var failing = new EngineClient(ContainerEngine.Docker, ["sh", "-c", "echo $0 $1; [ $0 = version ]"]);
+
+        await Assert.ThrowsAnyAsync<IOException>(() => build.RunAsync(ImageName.Parse("web")!, "arm64", [stopped, failing], default));
+
+        Assert.Equal(builds, _screen.Error.Contains("build --platform=linux/arm64", StringComparison.Ordinal));
+        Assert.Equal(builds, _screen.Error.Contains("is built without UNSET", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_import_keeps_the_arguments_of_Compose_but_no_password_and_passes_verify()
+    {
+        using var json = JsonDocument.Parse($$"""
+            { "name": "shop", "secrets": { "npm": { "file": "{{_project}}/.npmrc" } }, "services": { "web": {
+              "environment": { "DB_PASSWORD": "hunter2hunter2" }, "read_only": true,
+              "build": { "context": "{{_project}}", "dockerfile": "Dockerfile", "target": "last", "network": "host",
+                "args": { "TEXT": "5% $$x @A@", "NPM_TOKEN": "abc" }, "secrets": [{ "source": "npm" }] } } } }
+            """);
+        var plan = ComposeProject.Translate(new(json.RootElement), _project, $"{_project}/units", new Dictionary<string, string>(), true);
+        ImportFiles.Write(plan);
+
+        Assert.Empty(plan.Refusals);
+        Assert.Equal(
+            "--tag=localhost/shop-web|--file=P/Dockerfile|--target=last|--build-arg=TEXT=5% $x @A@|--build-arg=NPM_TOKEN|"
+            + "--secret=id=npm,src=../.npmrc|--network=host|P",
+            ArgumentsOf(await LoadAsync()));
+        Assert.Equal(new(0, "", ""), await ProgramRun.OfAsync($"unitctl verify --strict {_project}/units"));
+        string files = $"{_project}/units/web.build {_project}/units/web.container";
+        Assert.Equal(new(0, "", ""), await ProgramRun.OfAsync($"unitctl verify {files}"));
+        Assert.Equal(new(0, "", ""), await ProgramRun.OfAsync($"unitctl verify --app shop {files}"));
+        (await ProgramRun.OfAsync($"unitctl verify {_project}/units/web.build")).Error.Says("is no unit: name the .container file");
+    }
+
+    private string ArgumentsOf(BuildFile file) =>
+        string.Join('|', file.FlagsFor(ContainerEngine.Docker).Append(file.Context)).Replace(_project, "P", StringComparison.Ordinal);
+
+    private Task<BuildFile> LoadAsync(string text)
+    {
+        File.WriteAllText($"{_project}/units/web.container", "[Container]\nImage=web.build");
+        File.WriteAllText($"{_project}/units/web.build", text);
+        return LoadAsync();
+    }
+
+    private async Task<BuildFile> LoadAsync()
+    {
+        var loader = new UnitLoader(_screen.Context.Error, new("shop", [], []), "shop") { IsStrict = true };
+        return (await loader.LoadAllAsync([$"{_project}/units"], CancellationToken.None))[0].Build!;
+    }
+}
