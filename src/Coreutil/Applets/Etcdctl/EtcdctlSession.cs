@@ -8,6 +8,9 @@ using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl;
 
+/// <summary>The work of a command, which gets its checked arguments and the token of --total-timeout.</summary>
+internal delegate Task CommandBody<TApi, TGiven>(ParseResult parsed, TApi api, TGiven given, CancellationToken limit);
+
 /// <summary>The shared parts of all commands: the global options, the connection, and the conversion of failures to text and exit code.</summary>
 internal sealed class EtcdctlSession(AppletContext context)
 {
@@ -103,14 +106,17 @@ internal sealed class EtcdctlSession(AppletContext context)
         },
         cancel);
 
-    /// <summary>Runs a command on the members. Errors are plain messages with exit code 1. The arguments are checked before any request.</summary>
-    public Task<int> OnMembersAsync<T>(ParseResult parsed, Func<T> words, Func<IMembersApi, T, CancellationToken, Task<int>> run, CancellationToken cancel) =>
-        OnBareAsync(parsed, words, async (client, given, limit) => await run(await client.MembersAsync(limit), given, limit), cancel);
+    /// <summary>Defines a command on the members. Errors are plain messages with exit code 1.</summary>
+    public Command DefineOnMembers<T>(
+        Command command, string usage, Func<ParseResult, string[], T> check, CommandBody<IMembersApi, T> run) =>
+        DefineOnClient(command, usage, check, async (parsed, client, given, limit) =>
+            await run(parsed, await client.MembersAsync(limit), given, limit));
 
-    /// <summary>Runs a command on users, roles and authentication. Errors are handled as for the members.</summary>
-    public Task<int> OnAuthAsync<T>(ParseResult parsed, Func<T> words, Func<IAuthApi, T, CancellationToken, Task<int>> run, CancellationToken cancel) =>
-        OnBareAsync(
-            parsed, words, async (client, given, limit) => await run(await OpenAuthAsync(parsed, client, limit), given, limit), cancel);
+    /// <summary>Defines a command on users, roles and authentication. Errors are handled as for the members.</summary>
+    public Command DefineOnAuth<T>(
+        Command command, string usage, Func<ParseResult, string[], T> check, CommandBody<IAuthApi, T> run) =>
+        DefineOnClient(command, usage, check, async (parsed, client, given, limit) =>
+            await run(parsed, await OpenAuthAsync(parsed, client, limit), given, limit));
 
     public Task<IAuthApi> OpenAuthAsync(ParseResult parsed, EtcdctlClient client, CancellationToken cancel)
     {
@@ -168,31 +174,35 @@ internal sealed class EtcdctlSession(AppletContext context)
         }
     }
 
-    public Task<int> OnBareAsync<T>(
-        ParseResult parsed, Func<T> words, Func<EtcdctlClient, T, CancellationToken, Task<int>> run, CancellationToken cancel) => TryAsync(
-        () =>
+    /// <summary>Gives a command its arguments and its action. The arguments are checked before any request.</summary>
+    public Command DefineOnClient<T>(
+        Command command, string usage, Func<ParseResult, string[], T> check, CommandBody<EtcdctlClient, T> run)
+    {
+        var words = Words(usage);
+        command.Add(words);
+        command.SetAction((parsed, cancel) => TryAsync(() => CheckAndRunAsync(parsed, cancel), cancel));
+        return command;
+
+        Task<int> CheckAndRunAsync(ParseResult parsed, CancellationToken cancel)
         {
-            var given = words();
-            return WithinTotalTimeoutAsync(
-                parsed,
-                limit => OnClientAsync(
-                    parsed,
-                    async (client, inner) =>
-                    {
-                        try
-                        {
-                            return await run(client, given, inner);
-                        }
-                        catch (EtcdUnavailableException failure)
-                        {
-                            throw EtcdctlFailure.BadArguments(EtcdctlConnection.Lines(failure));
-                        }
-                    },
-                    limit,
-                    limit),
-                cancel);
-        },
-        cancel);
+            var given = check(parsed, parsed.GetRequiredValue(words));
+            return WithinTotalTimeoutAsync(parsed, limit => RunAsync(parsed, given, limit), cancel);
+        }
+
+        async Task<int> RunAsync(ParseResult parsed, T given, CancellationToken limit)
+        {
+            using var client = await Connection(parsed).OpenAsync(limit);
+            try
+            {
+                await run(parsed, client, given, limit);
+                return ExitCode.Success;
+            }
+            catch (EtcdUnavailableException failure)
+            {
+                throw EtcdctlFailure.BadArguments(EtcdctlConnection.Lines(failure));
+            }
+        }
+    }
 
     private async Task<string> AskAsync(string prompt, CancellationToken cancel)
     {

@@ -19,12 +19,11 @@ internal static class AuthCommand
     private static Command Create(EtcdctlSession session, string name, string done)
     {
         bool enables = name == "enable";
-        var words = EtcdctlSession.Words(" ");
-        var command = new Command(name, $"{name} auth access controls") { words };
-        command.SetAction((parsed, cancel) => session.OnBareAsync(
-            parsed,
-            () => EtcdctlSession.NoWords(parsed.GetRequiredValue(words)),
-            async (client, _, limit) =>
+        return session.DefineOnClient(
+            new(name, $"{name} auth access controls"),
+            usage: " ",
+            (_, words) => EtcdctlSession.NoWords(words),
+            async (parsed, client, _, limit) =>
             {
                 var auth = await session.OpenAuthAsync(parsed, client, limit);
                 await (enables ? auth.EnableAsync(limit) : auth.DisableAsync(limit));
@@ -33,11 +32,7 @@ internal static class AuthCommand
                 {
                     await session.Context.Error.WriteLineAsync($"etcdctl: warning: {warning}");
                 }
-
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
+            });
     }
 
     /// <summary>A script for a store of etcd 2 gets the exact output of upstream etcdctl. The member logs a warning in each case.</summary>

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Json;
-using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
@@ -20,125 +19,92 @@ internal static class MemberCommand
         CreateMoveLeader(session),
     };
 
-    private static Command CreateList(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words(" ");
-        var command = new Command("list", "enumerate existing cluster members") { words };
-        command.SetAction((parsed, cancel) => session.OnMembersAsync(
-            parsed,
-            () => EtcdctlSession.NoWords(parsed.GetRequiredValue(words)),
-            async (members, _, limit) =>
-            {
-                var all = await members.ListAsync(limit);
-                ulong? leader = await LeaderAsync(members, session.Context.Error, limit);
-                session.Answer(
-                    parsed,
-                    string.Concat(all.Select(member => Line(member, leader) + "\n")),
-                    writer => WriteMembers(writer, all, leader));
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
+    private static Command CreateList(EtcdctlSession session) => session.DefineOnMembers(
+        new("list", "enumerate existing cluster members"),
+        usage: " ",
+        (_, words) => EtcdctlSession.NoWords(words),
+        async (parsed, members, _, limit) =>
+        {
+            var all = await members.ListAsync(limit);
+            ulong? leader = await LeaderAsync(members, session.Context.Error, limit);
+            session.Answer(
+                parsed,
+                string.Concat(all.Select(member => Line(member, leader) + "\n")),
+                writer => WriteMembers(writer, all, leader));
+        });
 
-    private static Command CreateAdd(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words("<name> <peerURL>");
-        var command = new Command("add", "add a new member to the etcd cluster") { words };
-        command.SetAction((parsed, cancel) => session.OnMembersAsync(
-            parsed,
-            () => Exactly(parsed.GetRequiredValue(words), 2, "Provide a name and a single member peerURL"),
-            async (members, given, limit) =>
-            {
-                var (name, peerUrl) = (given[0], given[1]);
-                EtcdctlEndpoints.CheckPeer(peerUrl);
-                var added = await members.AddAsync([peerUrl], limit);
-                var all = await members.ListAsync(limit);
-                string cluster = InitialCluster(all, added, name);
-                session.Answer(
-                    parsed,
-                    $"Added member named {name} with ID {added.IdText} to cluster\n\n"
-                        + $"ETCD_NAME={GoQuote.Quote(name)}\nETCD_INITIAL_CLUSTER={GoQuote.Quote(cluster)}\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
-                    writer =>
-                    {
-                        WriteChange(writer, "add", added.IdText);
-                        writer.WriteString("ETCD_NAME"u8, name);
-                        writer.WriteString("ETCD_INITIAL_CLUSTER"u8, cluster);
-                        writer.WriteString("ETCD_INITIAL_CLUSTER_STATE"u8, "existing"u8);
-                    });
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
-
-    private static Command CreateRemove(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words("<memberID>");
-        var command = new Command("remove", "remove an existing member from the etcd cluster") { words };
-        command.SetAction((parsed, cancel) => session.OnMembersAsync(
-            parsed,
-            () => Exactly(parsed.GetRequiredValue(words), 1, "Provide a single member ID"),
-            async (members, given, limit) =>
-            {
-                string id = given[0];
-                var all = await KnownAsync(members, limit);
-                if (all.All(member => member.IdText != id))
+    private static Command CreateAdd(EtcdctlSession session) => session.DefineOnMembers(
+        new("add", "add a new member to the etcd cluster"),
+        usage: "<name> <peerURL>",
+        (_, words) => Exactly(words, 2, "Provide a name and a single member peerURL"),
+        async (parsed, members, given, limit) =>
+        {
+            var (name, peerUrl) = (given[0], given[1]);
+            EtcdctlEndpoints.CheckPeer(peerUrl);
+            var added = await members.AddAsync([peerUrl], limit);
+            var all = await members.ListAsync(limit);
+            string cluster = InitialCluster(all, added, name);
+            session.Answer(
+                parsed,
+                $"Added member named {name} with ID {added.IdText} to cluster\n\n"
+                    + $"ETCD_NAME={GoQuote.Quote(name)}\nETCD_INITIAL_CLUSTER={GoQuote.Quote(cluster)}\n"
+                    + "ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
+                writer =>
                 {
-                    throw EtcdctlFailure.BadArguments(
-                        string.Concat(all.Where(member => member.Name == id).Select(Hint)) + $"Couldn't find a member in the cluster with an ID of {id}.");
-                }
+                    WriteChange(writer, "add", added.IdText);
+                    writer.WriteString("ETCD_NAME"u8, name);
+                    writer.WriteString("ETCD_INITIAL_CLUSTER"u8, cluster);
+                    writer.WriteString("ETCD_INITIAL_CLUSTER_STATE"u8, "existing"u8);
+                });
+        });
 
-                await members.RemoveAsync(id, limit);
-                session.Answer(parsed, $"Removed member {id} from cluster\n", writer => WriteChange(writer, "remove", id));
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
-
-    private static Command CreateUpdate(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words("<memberID> <peerURLs>");
-        var command = new Command("update", "update an existing member in the etcd cluster") { words };
-        command.SetAction((parsed, cancel) => session.OnMembersAsync(
-            parsed,
-            () => Exactly(parsed.GetRequiredValue(words), 2, "Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)"),
-            async (members, given, limit) =>
+    private static Command CreateRemove(EtcdctlSession session) => session.DefineOnMembers(
+        new("remove", "remove an existing member from the etcd cluster"),
+        usage: "<memberID>",
+        (_, words) => Exactly(words, 1, "Provide a single member ID"),
+        async (parsed, members, given, limit) =>
+        {
+            string id = given[0];
+            var all = await KnownAsync(members, limit);
+            if (all.All(member => member.IdText != id))
             {
-                string id = given[0];
-                ImmutableArray<string> peerUrls = [.. given[1].Split(',')];
-                foreach (string url in peerUrls)
-                {
-                    EtcdctlEndpoints.CheckPeer(url);
-                }
+                throw EtcdctlFailure.BadArguments(
+                    string.Concat(all.Where(member => member.Name == id).Select(Hint))
+                    + $"Couldn't find a member in the cluster with an ID of {id}.");
+            }
 
-                await members.UpdateAsync(id, peerUrls, limit);
-                session.Answer(parsed, $"Updated member with ID {id} in cluster\n", writer => WriteChange(writer, "update", id));
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
+            await members.RemoveAsync(id, limit);
+            session.Answer(parsed, $"Removed member {id} from cluster\n", writer => WriteChange(writer, "remove", id));
+        });
 
-    private static Command CreateMoveLeader(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words("<memberID>");
-        var command = new Command("move-leader", "let another member lead the cluster") { words };
-        command.Hidden = true;
-        command.SetAction((parsed, cancel) => session.OnMembersAsync(
-            parsed,
-            () => Exactly(parsed.GetRequiredValue(words), 1, "Provide a single member ID"),
-            async (members, given, limit) =>
+    private static Command CreateUpdate(EtcdctlSession session) => session.DefineOnMembers(
+        new("update", "update an existing member in the etcd cluster"),
+        usage: "<memberID> <peerURLs>",
+        (_, words) => Exactly(
+            words, 2, "Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)"),
+        async (parsed, members, given, limit) =>
+        {
+            string id = given[0];
+            ImmutableArray<string> peerUrls = [.. given[1].Split(',')];
+            foreach (string url in peerUrls)
             {
-                string id = given[0];
-                await members.MoveLeaderAsync(id, limit);
-                session.Answer(parsed, $"Member {id} leads the cluster\n", writer => WriteChange(writer, "move-leader", id));
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
+                EtcdctlEndpoints.CheckPeer(url);
+            }
+
+            await members.UpdateAsync(id, peerUrls, limit);
+            session.Answer(parsed, $"Updated member with ID {id} in cluster\n", writer => WriteChange(writer, "update", id));
+        });
+
+    private static Command CreateMoveLeader(EtcdctlSession session) => session.DefineOnMembers(
+        new("move-leader", "let another member lead the cluster") { Hidden = true },
+        usage: "<memberID>",
+        (_, words) => Exactly(words, 1, "Provide a single member ID"),
+        async (parsed, members, given, limit) =>
+        {
+            string id = given[0];
+            await members.MoveLeaderAsync(id, limit);
+            session.Answer(parsed, $"Member {id} leads the cluster\n", writer => WriteChange(writer, "move-leader", id));
+        });
 
     private static string[] Exactly(string[] words, int count, string complaint) => words.Length == count ? words : throw EtcdctlFailure.BadArguments(complaint);
 

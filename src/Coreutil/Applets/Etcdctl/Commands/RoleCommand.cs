@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.CommandLine;
 using System.Net;
-using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
@@ -54,87 +53,66 @@ internal static class RoleCommand
         return new(NameOf(words), isWrite ? [] : [path], isRead ? [] : [path]);
     }
 
-    private static Command CreateGet(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words("<role>");
-        var command = new Command("get", "get details for a role") { words };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => NameOf(parsed.GetRequiredValue(words)),
-            async (roles, name, limit) =>
+    private static Command CreateGet(EtcdctlSession session) => session.DefineOnAuth(
+        new("get", "get details for a role"),
+        usage: "<role>",
+        (_, words) => NameOf(words),
+        async (parsed, roles, name, limit) =>
+        {
+            var role = await roles.RoleAsync(name, limit);
+            session.Answer(parsed, $"Role: {role.Role}\nKV Read:\n{Lines(role.Read)}KV Write:\n{Lines(role.Write)}", writer =>
             {
-                var role = await roles.RoleAsync(name, limit);
-                session.Answer(parsed, $"Role: {role.Role}\nKV Read:\n{Lines(role.Read)}KV Write:\n{Lines(role.Write)}", writer =>
-                {
-                    writer.WriteString("role"u8, role.Role);
-                    writer.WriteStartObject("permissions"u8);
-                    writer.WriteStartObject("kv"u8);
-                    writer.WriteStrings("read", role.Read);
-                    writer.WriteStrings("write", role.Write);
-                    writer.WriteEndObject();
-                    writer.WriteEndObject();
-                });
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
+                writer.WriteString("role"u8, role.Role);
+                writer.WriteStartObject("permissions"u8);
+                writer.WriteStartObject("kv"u8);
+                writer.WriteStrings("read", role.Read);
+                writer.WriteStrings("write", role.Write);
+                writer.WriteEndObject();
+                writer.WriteEndObject();
+            });
+        });
 
-    private static Command CreateList(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words(" ");
-        var command = new Command("list", "list all roles") { words };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => EtcdctlSession.NoWords(parsed.GetRequiredValue(words)),
-            async (roles, _, limit) =>
-            {
-                var all = await roles.RolesAsync(limit);
-                session.Answer(parsed, string.Concat(all.Select(role => role + "\n")), writer => writer.WriteStrings("roles", all));
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
+    private static Command CreateList(EtcdctlSession session) => session.DefineOnAuth(
+        new("list", "list all roles"),
+        usage: " ",
+        (_, words) => EtcdctlSession.NoWords(words),
+        async (parsed, roles, _, limit) =>
+        {
+            var all = await roles.RolesAsync(limit);
+            session.Answer(parsed, string.Concat(all.Select(role => role + "\n")), writer => writer.WriteStrings("roles", all));
+        });
 
     private static Command CreatePermissions(
         EtcdctlSession session, string name, string description, string[] help, Func<IAuthApi, RolePermissions, CancellationToken, Task> change)
     {
-        var words = EtcdctlSession.Words("<role>");
         var path = new Option<string>("--path") { Description = $"{help[0]} for the role to access" };
         var read = new Option<bool>("--read") { Description = $"{help[1]} access" };
         var write = new Option<bool>("--write") { Description = $"{help[2]} access" };
         var both = new Option<bool>("--readwrite") { Description = $"{help[3]} access" };
-        var command = new Command(name, description) { words, path, read, write, both };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => Permissions(parsed.GetRequiredValue(words), parsed.GetValue(path), parsed.GetValue(read), parsed.GetValue(write), parsed.GetValue(both)),
-            async (roles, permissions, limit) =>
+        return session.DefineOnAuth(
+            new(name, description) { path, read, write, both },
+            usage: "<role>",
+            (parsed, words) => Permissions(
+                words, parsed.GetValue(path), parsed.GetValue(read), parsed.GetValue(write), parsed.GetValue(both)),
+            async (parsed, roles, permissions, limit) =>
             {
                 // Read the role first, so that a missing role is reported as such by all server versions.
                 _ = await roles.RoleAsync(permissions.Role, limit);
                 await change(roles, permissions, limit);
                 session.AnswerChange(parsed, $"Role {permissions.Role} updated", name, "role", permissions.Role);
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
+            });
     }
 
     private static Command OfRole(EtcdctlSession session, string name, string usage, string description, Func<IAuthApi, string, CancellationToken, Task<string>> change)
     {
-        var words = EtcdctlSession.Words(usage);
-        var command = new Command(name, description) { words };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => NameOf(parsed.GetRequiredValue(words)),
-            async (roles, role, limit) =>
+        return session.DefineOnAuth(
+            new(name, description),
+            usage,
+            (_, words) => NameOf(words),
+            async (parsed, roles, role, limit) =>
             {
                 session.AnswerChange(parsed, await change(roles, role, limit), name, "role", role);
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
+            });
     }
 
     private static async Task<bool> ExistsAsync(IAuthApi roles, string role, CancellationToken cancel)

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 
@@ -40,66 +39,48 @@ internal static class UserCommand
         }),
     };
 
-    private static Command CreateGet(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words("<user>");
-        var command = new Command("get", "get details for a user") { words };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => NameOf(parsed.GetRequiredValue(words)),
-            async (users, user, limit) =>
-            {
-                var roles = await RolesAsync(users, user, limit);
-                session.Answer(
-                    parsed,
-                    // Upstream etcdctl writes an empty role name first. This causes the second space.
-                    $"User: {user}\nRoles: {string.Concat(roles.Select(role => " " + role))}\n",
-                    writer =>
-                    {
-                        writer.WriteString("user"u8, user);
-                        writer.WriteStrings("roles", roles);
-                    });
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
+    private static Command CreateGet(EtcdctlSession session) => session.DefineOnAuth(
+        new("get", "get details for a user"),
+        usage: "<user>",
+        (_, words) => NameOf(words),
+        async (parsed, users, user, limit) =>
+        {
+            var roles = await RolesAsync(users, user, limit);
+            session.Answer(
+                parsed,
+                // Upstream etcdctl writes an empty role name first. This causes the second space.
+                $"User: {user}\nRoles: {string.Concat(roles.Select(role => " " + role))}\n",
+                writer =>
+                {
+                    writer.WriteString("user"u8, user);
+                    writer.WriteStrings("roles", roles);
+                });
+        });
 
-    private static Command CreateList(EtcdctlSession session)
-    {
-        var words = EtcdctlSession.Words("<user>");
-        var command = new Command("list", "list all current users") { words };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => EtcdctlSession.NoWords(parsed.GetRequiredValue(words)),
-            async (users, _, limit) =>
-            {
-                var all = await users.UsersAsync(limit);
-                session.Answer(parsed, string.Concat(all.Select(user => user + "\n")), writer => writer.WriteStrings("users", all));
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
-    }
+    private static Command CreateList(EtcdctlSession session) => session.DefineOnAuth(
+        new("list", "list all current users"),
+        usage: "<user>",
+        (_, words) => EtcdctlSession.NoWords(words),
+        async (parsed, users, _, limit) =>
+        {
+            var all = await users.UsersAsync(limit);
+            session.Answer(parsed, string.Concat(all.Select(user => user + "\n")), writer => writer.WriteStrings("users", all));
+        });
 
     private static Command CreateRoles(
         EtcdctlSession session, string name, string description, Func<IAuthApi, string, ImmutableArray<string>, CancellationToken, Task> change)
     {
-        var words = EtcdctlSession.Words("<user>");
         var option = new Option<string[]>("--roles") { Description = "List of roles to grant or revoke", Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command(name, description) { words, option };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => Roles(parsed.GetValue(option) ?? [], parsed.GetRequiredValue(words)),
-            async (users, given, limit) =>
+        return session.DefineOnAuth(
+            new(name, description) { option },
+            usage: "<user>",
+            (parsed, words) => Roles(parsed.GetValue(option) ?? [], words),
+            async (parsed, users, given, limit) =>
             {
                 _ = await RolesAsync(users, given.User, limit);
                 await change(users, given.User, given.Roles, limit);
                 session.AnswerChange(parsed, $"User {given.User} updated", name, "user", given.User);
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
+            });
     }
 
     /// <summary>
@@ -115,19 +96,15 @@ internal static class UserCommand
     private static Command OfUser(
         EtcdctlSession session, string name, string description, Func<IAuthApi, string, CancellationToken, Task<Changed>> change)
     {
-        var words = EtcdctlSession.Words("<user>");
-        var command = new Command(name, description) { words };
-        command.SetAction((parsed, cancel) => session.OnAuthAsync(
-            parsed,
-            () => NameOf(parsed.GetRequiredValue(words)),
-            async (users, user, limit) =>
+        return session.DefineOnAuth(
+            new(name, description),
+            usage: "<user>",
+            (_, words) => NameOf(words),
+            async (parsed, users, user, limit) =>
             {
                 var changed = await change(users, user, limit);
                 session.AnswerChange(parsed, changed.Text, name, "user", changed.User);
-                return ExitCode.Success;
-            },
-            cancel));
-        return command;
+            });
     }
 
     private static string NameOf(string[] words) => words is [var name] ? name : throw EtcdctlFailure.BadArguments("Please provide a username");
