@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 
 namespace Coreutil.Etcd.Api;
@@ -73,6 +74,12 @@ public static class EtcdJson
         writer.WriteNumber("index"u8, error.Index);
         writer.WriteEndObject();
     }, endsLine: true);
+
+    /// <summary>Writes one object of the API.</summary>
+    public static byte[] WriteObject(Action<Utf8JsonWriter> writeFields, bool endsLine = false) =>
+        Write(writer => writer.WriteObject(writeFields), endsLine);
+
+    public static string FormatObject(Action<Utf8JsonWriter> writeFields) => Encoding.UTF8.GetString(WriteObject(writeFields));
 
     /// <summary>Writes any JSON of the API, with Go's escapes.</summary>
     public static byte[] Write(Action<Utf8JsonWriter> write, bool endsLine = false)

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 
@@ -113,12 +112,7 @@ public sealed class AuthApi(EtcdHttpClient http) : IAuthApi
 
     private async Task SendAsync(HttpMethod method, string path, Action<Utf8JsonWriter>? fields, CancellationToken cancel)
     {
-        string? json = fields is null ? null : Encoding.UTF8.GetString(EtcdJson.Write(writer =>
-        {
-            writer.WriteStartObject();
-            fields(writer);
-            writer.WriteEndObject();
-        }));
+        string? json = fields is null ? null : EtcdJson.FormatObject(fields);
         using var reply = await http.SendJsonAsync(new(method, path) { Json = json }, cancel);
     }
 

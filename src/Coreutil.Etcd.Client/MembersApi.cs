@@ -93,10 +93,8 @@ public sealed class MembersApi(EtcdHttpClient http) : IMembersApi
             ? [.. list.EnumerateArray().Where(text => text.ValueKind == JsonValueKind.String).Select(text => text.GetString() ?? "")]
             : [];
 
-    private static string PeerUrls(ImmutableArray<string> urls) => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
+    private static string PeerUrls(ImmutableArray<string> urls) => EtcdJson.FormatObject(writer =>
     {
-        writer.WriteStartObject();
         writer.WriteStrings("peerURLs", urls);
-        writer.WriteEndObject();
-    }));
+    });
 }

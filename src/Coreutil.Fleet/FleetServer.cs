@@ -298,33 +298,27 @@ public sealed class FleetServer : IAsyncDisposable
     public RegistrySnapshot? RegistryOfLeader => IsLeader() && _member.Registry.IsLive ? _member.Registry.Snapshot : null;
 
     /// <summary>Returns the state of this machine's units as JSON, with upstream fleet's names. SIGUSR1 prints it.</summary>
-    public string DumpState()
-    {
-        using var buffer = new MemoryStream();
-        using (var json = new Utf8JsonWriter(buffer, new() { Indented = true }))
-        {
-            json.WriteStartObject();
-            json.WriteStartObject("Agent");
-            json.WriteStartObject("Cache");
-            foreach (var (name, unit) in _member.Units.Current)
-            {
-                json.WriteString(name, unit.IsLaunched ? "launched" : "loaded");
-            }
+    public string DumpState() => System.Text.Encoding.UTF8.GetString(JsonWriting.CollectObject(WriteState, new() { Indented = true }));
 
-            json.WriteEndObject();
-            json.WriteEndObject();
-            json.WriteStartObject("UnitStateGenerator");
-            json.WriteStrings("Subscribed", _member.Units.Current.Keys);
-            json.WriteEndObject();
-            json.WriteString("MachineID", _id);
-            json.WriteBoolean("Registered", _member.Presence.IsRegistered);
-            json.WriteBoolean("EtcdAnswers", _member.Watch.IsLive);
-            json.WriteString("Leader", _member.Lease.Holder?.MachineId);
-            json.WriteString("Orders", _member.Watch.Orders.GetType().Name);
-            json.WriteEndObject();
+    private void WriteState(Utf8JsonWriter json)
+    {
+        json.WriteStartObject("Agent");
+        json.WriteStartObject("Cache");
+        foreach (var (name, unit) in _member.Units.Current)
+        {
+            json.WriteString(name, unit.IsLaunched ? "launched" : "loaded");
         }
 
-        return System.Text.Encoding.UTF8.GetString(buffer.ToArray());
+        json.WriteEndObject();
+        json.WriteEndObject();
+        json.WriteStartObject("UnitStateGenerator");
+        json.WriteStrings("Subscribed", _member.Units.Current.Keys);
+        json.WriteEndObject();
+        json.WriteString("MachineID", _id);
+        json.WriteBoolean("Registered", _member.Presence.IsRegistered);
+        json.WriteBoolean("EtcdAnswers", _member.Watch.IsLive);
+        json.WriteString("Leader", _member.Lease.Holder?.MachineId);
+        json.WriteString("Orders", _member.Watch.Orders.GetType().Name);
     }
 
     /// <summary>A watch returns a moment after its connection has closed. A command that is half done must not fail meanwhile.</summary>

@@ -1,9 +1,9 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Confd.Logging;
 using Coreutil.Core.Files;
 using Coreutil.Core.Metrics;
+using Coreutil.Etcd.Api;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Confd.Resources;
@@ -107,24 +107,16 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
         }
     }
 
-    public byte[] Json()
+    public byte[] Json() => [.. JsonWriting.CollectObject(WriteStatus, new() { Indented = true }), (byte)'\n'];
+
+    private void WriteStatus(Utf8JsonWriter writer)
     {
-        var buffer = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(buffer, new JsonWriterOptions { Indented = true }))
+        writer.WriteString("backend", backend);
+        lock (_gate)
         {
-            writer.WriteStartObject();
-            writer.WriteString("backend", backend);
-            lock (_gate)
-            {
-                WriteAll(writer, "resources", "path", _resources);
-                WriteAll(writer, "reloads", "command", _reloads);
-            }
-
-            writer.WriteEndObject();
+            WriteAll(writer, "resources", "path", _resources);
+            WriteAll(writer, "reloads", "command", _reloads);
         }
-
-        buffer.Write("\n"u8);
-        return buffer.WrittenSpan.ToArray();
     }
 
     /// <summary>Returns the results in Prometheus' text format.</summary>

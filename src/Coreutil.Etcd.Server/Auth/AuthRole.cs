@@ -82,13 +82,7 @@ internal sealed record AuthRole(string Name, AuthPermissions Permissions)
         writer.WriteEndObject();
         if (!ranges.IsEmpty)
         {
-            writer.WriteStartArray("ranges"u8);
-            foreach (var grant in ranges)
-            {
-                grant.WriteTo(writer);
-            }
-
-            writer.WriteEndArray();
+            writer.WriteArray("ranges", ranges, grant => grant.WriteTo(writer));
         }
 
         writer.WriteEndObject();

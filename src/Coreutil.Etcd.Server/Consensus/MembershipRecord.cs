@@ -23,12 +23,7 @@ internal sealed record MembershipRecord(RequestOrigin Origin, MembershipChangeKi
 {
     public MembershipChange ToChange()
     {
-        byte[] urls = EtcdJson.Write(writer =>
-        {
-            writer.WriteStartObject();
-            writer.WriteStrings("peerURLs", PeerUrls);
-            writer.WriteEndObject();
-        });
+        byte[] urls = EtcdJson.WriteObject(writer => writer.WriteStrings("peerURLs", PeerUrls));
         byte[] context = new byte[RequestOrigin.Size + urls.Length];
         Origin.WriteTo(context);
         urls.CopyTo(context, RequestOrigin.Size);

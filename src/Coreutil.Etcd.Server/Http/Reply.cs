@@ -57,12 +57,7 @@ internal static class Reply
 
     /// <summary>Answers like upstream etcd's errors about members and authentication, without a newline and an index.</summary>
     public static Task MessageAsync(HttpContext context, int status, string message) =>
-        WriteAsync(context, status, Json, EtcdJson.Write(writer =>
-        {
-            writer.WriteStartObject();
-            writer.WriteString("message"u8, message);
-            writer.WriteEndObject();
-        }));
+        WriteAsync(context, status, Json, EtcdJson.WriteObject(writer => writer.WriteString("message"u8, message)));
 
     public static Task UnauthorizedAsync(HttpContext context) => MessageAsync(context, StatusCodes.Status401Unauthorized, "Insufficient credentials");
 

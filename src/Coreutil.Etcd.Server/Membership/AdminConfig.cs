@@ -62,14 +62,12 @@ internal sealed record AdminConfig(int ActiveSize, double RemoveDelay, double Sy
         }
     }
 
-    public string ToJson() => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
+    public string ToJson() => EtcdJson.FormatObject(writer =>
     {
-        writer.WriteStartObject();
         writer.WriteNumber("activeSize"u8, ActiveSize);
         writer.WriteNumber("removeDelay"u8, RemoveDelay);
         writer.WriteNumber("syncInterval"u8, SyncInterval);
-        writer.WriteEndObject();
-    }));
+    });
 
     private static double? Number(JsonElement root, string name) =>
         root.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Number ? value.GetDouble() : null;

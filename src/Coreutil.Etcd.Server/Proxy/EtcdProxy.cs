@@ -182,12 +182,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
         _peerUrls = found;
         try
         {
-            AtomicFile.Write(ClusterFile(_config), EtcdJson.Write(writer =>
-            {
-                writer.WriteStartObject();
-                writer.WriteStrings("PeerURLs", found);
-                writer.WriteEndObject();
-            }));
+            AtomicFile.Write(ClusterFile(_config), EtcdJson.WriteObject(writer => writer.WriteStrings("PeerURLs", found)));
         }
         catch (Exception unwritten) when (unwritten is IOException or UnauthorizedAccessException)
         {

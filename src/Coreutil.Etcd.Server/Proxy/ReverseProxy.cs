@@ -293,11 +293,9 @@ internal sealed partial class ReverseProxy(
     }
 
     private Task ConfigAsync(HttpContext context) => Reply.WriteAsync(
-        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
+        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.WriteObject(writer =>
         {
-            writer.WriteStartObject();
             writer.WriteStrings("endpoints", endpoints.Available);
-            writer.WriteEndObject();
         }, endsLine: true));
 
     private Task MetricsAsync(HttpContext context)

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
@@ -74,7 +73,7 @@ internal static class ClusterRecords
 
         var learner = Members(view).FirstOrDefault(member => member.Id == change.Member && member.IsLearner);
         bool isPromoted = learner is not null && change.Kind == MembershipChangeKind.AddVoter;
-        string attributes = AttributesJson(writer =>
+        string attributes = EtcdJson.FormatObject(writer =>
         {
             writer.WriteStrings("peerURLs", isPromoted ? learner!.PeerUrls : change.PeerUrls);
             if (change.Kind == MembershipChangeKind.AddLearner || (learner is not null && !isPromoted))
@@ -161,17 +160,10 @@ internal static class ClusterRecords
 
     private static string AttributesKey(Member member) => $"{MembersKey}{member.IdText}/attributes";
 
-    private static string AttributesJson(Member self, ReadableFormats formats) => AttributesJson(writer =>
+    private static string AttributesJson(Member self, ReadableFormats formats) => EtcdJson.FormatObject(writer =>
     {
         writer.WriteString("name"u8, self.Name);
         writer.WriteStrings("clientURLs", self.ClientUrls);
         formats.WriteTo(writer);
     });
-
-    private static string AttributesJson(Action<Utf8JsonWriter> write) => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
-    {
-        writer.WriteStartObject();
-        write(writer);
-        writer.WriteEndObject();
-    }));
 }

@@ -46,9 +46,8 @@ internal sealed class StoreStatistics
     public IEnumerable<(string Action, long Succeeded, long Failed)> Counts() => _names.Select((name, i) =>
         (name.TrimEnd('s'), Interlocked.Read(ref _counts[2 * i]), Interlocked.Read(ref _counts[(2 * i) + 1])));
 
-    public byte[] ToJson(int watchers) => EtcdJson.Write(writer =>
+    public byte[] ToJson(int watchers) => EtcdJson.WriteObject(writer =>
     {
-        writer.WriteStartObject();
         for (int i = 0; i < _counts.Length; i++)
         {
             writer.WriteNumber(_names[i / 2] + (i % 2 == 0 ? "Success" : "Fail"), Interlocked.Read(ref _counts[i]));
@@ -56,6 +55,5 @@ internal sealed class StoreStatistics
 
         writer.WriteNumber("expireCount"u8, Expired);
         writer.WriteNumber("watchers"u8, watchers);
-        writer.WriteEndObject();
     });
 }

@@ -1,8 +1,8 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Alerts;
@@ -104,29 +104,21 @@ public sealed record AlertMessage(byte[] Body, FiredAlert[] Entries)
     {
         // A block of code has neither formatting nor mentions.
         string text = $"```\n{string.Join('\n', lines.Append($"(fleet on {Cut(sender)})").Select(Defuse))}\n```";
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body, _options))
+        return JsonWriting.CollectObject(WriteFields, _options).ToArray();
+
+        void WriteFields(Utf8JsonWriter json)
         {
-            json.WriteStartObject();
             json.WriteString("text", text);
             json.WriteString("content", text);
             json.WritePropertyName("allowed_mentions");
             json.WriteRawValue("""{"parse":[]}""");
-            json.WriteStartArray("alerts");
-            foreach (var fired in entries)
+            json.WriteObjects("alerts", entries, fired =>
             {
-                json.WriteStartObject();
                 json.WriteString("name", fired.Alert.Name);
                 json.WriteString("subject", fired.Alert.Subject);
                 json.WriteString("state", StateOf(fired));
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteEndObject();
+            });
         }
-
-        return body.WrittenSpan.ToArray();
     }
 
     /// <summary>A backtick could end the block, and Slack and Mattermost read angle brackets as links and mentions even in one.</summary>

@@ -22,7 +22,6 @@ public static class FleetJson
     /// <param name="code">Null for an error that upstream fleet has too, whose body stays exact.</param>
     public static byte[] Error(int status, string message, string? code = null, Blocker? blocker = null) => Write(json =>
     {
-        json.WriteStartObject();
         json.WriteStartObject("error");
         json.WriteNumber("code", status);
         json.WriteString("message", message);
@@ -38,32 +37,23 @@ public static class FleetJson
         }
 
         json.WriteEndObject();
-        json.WriteEndObject();
     });
 
     public static byte[] Page<T>(string member, IReadOnlyCollection<T> items, string? nextPageToken, Action<Utf8JsonWriter, T> writeItem) => Write(json =>
     {
-        json.WriteStartObject();
         if (items.Count > 0)
         {
-            json.WriteStartArray(member);
-            foreach (var item in items)
-            {
-                writeItem(json, item);
-            }
-
-            json.WriteEndArray();
+            json.WriteArray(member, items, item => writeItem(json, item));
         }
 
         if (nextPageToken is not null)
         {
             json.WriteString("nextPageToken", nextPageToken);
         }
-
-        json.WriteEndObject();
     });
 
-    public static byte[] One<T>(T item, Action<Utf8JsonWriter, T> writeItem) => Write(json => writeItem(json, item));
+    public static byte[] One<T>(T item, Action<Utf8JsonWriter, T> writeItem) =>
+        JsonWriting.Collect(json => writeItem(json, item), _options).ToArray();
 
     public static void WriteMachine(Utf8JsonWriter json, MachineState machine)
     {
@@ -103,17 +93,12 @@ public static class FleetJson
 
     private static void WriteOptions(Utf8JsonWriter json, ImmutableArray<UnitOption> options)
     {
-        json.WriteStartArray("options");
-        foreach (var option in options)
+        json.WriteObjects("options", options, option =>
         {
-            json.WriteStartObject();
             WriteText(json, "name", option.Name);
             WriteText(json, "section", option.Section);
             WriteText(json, "value", option.Value);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        });
     }
 
     public static void WriteState(Utf8JsonWriter json, PublishedState state)
@@ -134,15 +119,12 @@ public static class FleetJson
     /// <summary>Writes the body of a PUT. Without options, the request changes only the desired state.</summary>
     public static byte[] UnitRequest(string name, string desiredState, ImmutableArray<UnitOption>? options) => Write(json =>
     {
-        json.WriteStartObject();
         json.WriteString("desiredState", desiredState);
         json.WriteString("name", name);
         if (options is { } list)
         {
             WriteOptions(json, list);
         }
-
-        json.WriteEndObject();
     });
 
     public static void WriteReport(Utf8JsonWriter json, PlacementReport report)
@@ -154,10 +136,8 @@ public static class FleetJson
         WriteText(json, "failure", report.Failure);
         WriteText(json, "stop", report.Stop);
         json.WriteStrings("dependents", report.Dependents);
-        json.WriteStartArray("machines");
-        foreach (var machine in report.Machines)
+        json.WriteObjects("machines", report.Machines, machine =>
         {
-            json.WriteStartObject();
             json.WriteString("id", machine.MachineId);
             WriteText(json, "obstacle", machine.Obstacle);
             json.WriteNumber("units", machine.Units);
@@ -166,11 +146,7 @@ public static class FleetJson
                 json.WritePropertyName("use");
                 JsonSerializer.Serialize(json, use, OperationsApiJson.Default.MachineUse);
             }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        });
         json.WriteEndObject();
     }
 
@@ -190,16 +166,11 @@ public static class FleetJson
     {
         json.WriteStartObject();
         WriteAbsent(json, "machines", report.Machines);
-        json.WriteStartArray("units");
-        foreach (var unit in report.Units)
+        json.WriteObjects("units", report.Units, unit =>
         {
-            json.WriteStartObject();
             json.WriteString("name", unit.Name);
             json.WriteString("reason", unit.Reason);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        });
         if (!report.Drained.IsEmpty)
         {
             json.WritePropertyName("drained");
@@ -224,10 +195,8 @@ public static class FleetJson
 
     private static void WriteAbsent(Utf8JsonWriter json, string member, ImmutableArray<LostMachine> machines)
     {
-        json.WriteStartArray(member);
-        foreach (var machine in machines)
+        json.WriteObjects(member, machines, machine =>
         {
-            json.WriteStartObject();
             json.WriteString("id", machine.Id);
             WriteText(json, "primaryIP", machine.PrimaryIp);
             WriteText(json, "name", machine.Name);
@@ -235,11 +204,7 @@ public static class FleetJson
             {
                 json.WriteString("lastSeen", time);
             }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        });
     }
 
     private static LostMachine ReadAbsent(JsonElement machine) => new(
@@ -306,7 +271,7 @@ public static class FleetJson
         }
     }
 
-    private static byte[] Write(Action<Utf8JsonWriter> write) => JsonWriting.Collect(write, _options).ToArray();
+    private static byte[] Write(Action<Utf8JsonWriter> writeFields) => JsonWriting.CollectObject(writeFields, _options).ToArray();
 }
 
 /// <summary>The body of a request that creates or changes a unit. Members that the client left out are null.</summary>

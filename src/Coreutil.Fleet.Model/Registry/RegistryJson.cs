@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
@@ -217,13 +216,7 @@ public static class RegistryJson
     public static string WriteJobObject(string name, JobVersion version) => Write(json =>
     {
         json.WriteString("Name", name);
-        json.WriteStartArray("UnitHash");
-        foreach (byte part in Convert.FromHexString(version.Hash))
-        {
-            json.WriteNumberValue(part);
-        }
-
-        json.WriteEndArray();
+        json.WriteArray("UnitHash", Convert.FromHexString(version.Hash), part => json.WriteNumberValue(part));
         if (!version.Exceptions.IsEmpty)
         {
             WritePairs(json, ExceptionsMember, version.Exceptions);
@@ -395,10 +388,8 @@ public static class RegistryJson
     public static string WriteAssignment(Assignment assignment) => Write(json =>
     {
         json.WriteBoolean("standby", assignment.IsStandby);
-        json.WriteStartArray("units");
-        foreach (var unit in assignment.Units)
+        json.WriteObjects("units", assignment.Units, unit =>
         {
-            json.WriteStartObject();
             json.WriteString("name", unit.Name);
             json.WriteString("hash", unit.Hash);
             json.WriteString("state", unit.TargetState.ToWireName());
@@ -411,11 +402,7 @@ public static class RegistryJson
             {
                 json.WriteString("preview", preview);
             }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        });
         if (!assignment.Leaving.IsEmpty)
         {
             json.WriteStrings("leaving", assignment.Leaving);
@@ -522,18 +509,8 @@ public static class RegistryJson
     private static string? Text(JsonElement root, string name) =>
         root.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
-    private static string Write(Action<Utf8JsonWriter> writeMembers)
-    {
-        var buffer = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(buffer, _options))
-        {
-            json.WriteStartObject();
-            writeMembers(json);
-            json.WriteEndObject();
-        }
-
-        return Encoding.UTF8.GetString(buffer.WrittenSpan);
-    }
+    private static string Write(Action<Utf8JsonWriter> writeMembers) =>
+        Encoding.UTF8.GetString(JsonWriting.CollectObject(writeMembers, _options));
 
     private static T? Read<T>(string text, Func<JsonElement, T?> read)
     {

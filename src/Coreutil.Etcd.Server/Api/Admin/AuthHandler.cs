@@ -185,13 +185,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         }
         else
         {
-            writer.WriteStartArray("users"u8);
-            foreach (var user in users)
-            {
-                WriteUser(writer, user);
-            }
-
-            writer.WriteEndArray();
+            writer.WriteArray("users", users, user => WriteUser(writer, user));
         }
 
         writer.WriteEndObject();
@@ -205,13 +199,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         writer.WriteString("user"u8, user.Name);
         if (roles.Length > 0)
         {
-            writer.WriteStartArray("roles"u8);
-            foreach (var role in roles)
-            {
-                role.WriteTo(writer);
-            }
-
-            writer.WriteEndArray();
+            writer.WriteArray("roles", roles, role => role.WriteTo(writer));
         }
 
         writer.WriteEndObject();
@@ -220,13 +208,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
     private void WriteRoles(Utf8JsonWriter writer)
     {
         writer.WriteStartObject();
-        writer.WriteStartArray("roles"u8);
-        foreach (var role in auth.RoleNames.Select(auth.Role).OfType<AuthRole>())
-        {
-            role.WriteTo(writer);
-        }
-
-        writer.WriteEndArray();
+        writer.WriteArray("roles", auth.RoleNames.Select(auth.Role).OfType<AuthRole>(), role => role.WriteTo(writer));
         writer.WriteEndObject();
     }
 

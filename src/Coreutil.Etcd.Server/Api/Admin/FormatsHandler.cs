@@ -12,23 +12,16 @@ internal sealed class FormatsHandler(ReplicatedStore store)
     public Task SendAsync(HttpContext context)
     {
         var view = store.View;
-        byte[] json = EtcdJson.Write(writer =>
+        byte[] json = EtcdJson.WriteObject(writer =>
         {
-            writer.WriteStartObject();
-            writer.WriteStartArray("members"u8);
-            foreach (var member in ClusterRecords.Members(view))
+            writer.WriteObjects("members", ClusterRecords.Members(view), member =>
             {
                 var announced = ClusterRecords.FormatsOf(view, member);
-                writer.WriteStartObject();
                 writer.WriteString("id"u8, member.IdText);
                 writer.WriteString("name"u8, member.Name);
                 writer.WriteBoolean("announced"u8, announced is not null);
                 (announced ?? ReadableFormats.Unannounced).WriteTo(writer);
-                writer.WriteEndObject();
-            }
-
-            writer.WriteEndArray();
-            writer.WriteEndObject();
+            });
         }, endsLine: true);
         return Reply.WriteAsync(context, StatusCodes.Status200OK, Reply.Json, json);
     }

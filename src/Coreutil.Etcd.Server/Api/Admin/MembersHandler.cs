@@ -51,13 +51,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
         "" => SendAsync(context, StatusCodes.Status200OK, writer =>
         {
             writer.WriteStartObject();
-            writer.WriteStartArray("members"u8);
-            foreach (var known in members)
-            {
-                known.WriteTo(writer);
-            }
-
-            writer.WriteEndArray();
+            writer.WriteArray("members", members, known => known.WriteTo(writer));
             writer.WriteEndObject();
         }),
         "voters" => ReadAsync(context, "", [.. members.Where(known => !known.IsLearner)]),

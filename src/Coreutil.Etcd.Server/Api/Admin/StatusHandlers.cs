@@ -18,13 +18,11 @@ internal sealed class StatusHandlers(
     private const string ClusterVersionWithV3 = "3.5.0";
 
     public Task VersionAsync(HttpContext context) => GetAsync(context, () => Reply.WriteAsync(
-        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
+        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.WriteObject(writer =>
         {
-            writer.WriteStartObject();
             var view = member.Store.View;
             writer.WriteString("etcdserver"u8, view.V3 is null ? ServerVersion.WithoutV3 : ServerVersion.WithV3);
             writer.WriteString("etcdcluster"u8, view.V3 is null ? ClusterRecords.VersionOf(view) ?? "not_decided" : ClusterVersionWithV3);
-            writer.WriteEndObject();
         })));
 
     /// <summary>The health of all members in one answer. Its status is 200 even if none of them is healthy.</summary>
@@ -32,9 +30,8 @@ internal sealed class StatusHandlers(
     {
         var members = member.All;
         var reports = await Task.WhenAll(members.Select(known => health.OfAsync(known.Id, context.RequestAborted)));
-        await Reply.WriteAsync(context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
+        await Reply.WriteAsync(context, StatusCodes.Status200OK, Reply.Json, EtcdJson.WriteObject(writer =>
         {
-            writer.WriteStartObject();
             writer.WriteStartArray("members"u8);
             foreach (var (known, report) in members.Zip(reports))
             {
@@ -46,7 +43,6 @@ internal sealed class StatusHandlers(
             }
 
             writer.WriteEndArray();
-            writer.WriteEndObject();
         }, endsLine: true));
     });
 
@@ -68,9 +64,8 @@ internal sealed class StatusHandlers(
     }
 
     public Task SelfStatisticsAsync(HttpContext context) => GetAsync(context, () => Reply.WriteAsync(
-        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
+        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.WriteObject(writer =>
         {
-            writer.WriteStartObject();
             writer.WriteString("name"u8, member.Self.Name);
             writer.WriteString("id"u8, member.Self.IdText);
             var status = member.Loop.Status;
@@ -83,15 +78,13 @@ internal sealed class StatusHandlers(
             writer.WriteEndObject();
             WriteRates(writer, "recv", member.Transport.Peers.Select(peer => peer.Statistics.Received));
             WriteRates(writer, "send", member.Transport.Peers.Select(peer => peer.Statistics.Sent));
-            writer.WriteEndObject();
         })));
 
     public Task LeaderStatisticsAsync(HttpContext context) => GetAsync(context, () => !member.Loop.Status.IsLeader
         ? Reply.MessageAsync(context, StatusCodes.Status403Forbidden, "not current leader")
         : Reply.WriteAsync(
-        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.Write(writer =>
+        context, StatusCodes.Status200OK, Reply.Json, EtcdJson.WriteObject(writer =>
         {
-            writer.WriteStartObject();
             writer.WriteString("leader"u8, member.Self.IdText);
             writer.WriteStartObject("followers"u8);
             foreach (var peer in member.Transport.Peers.OrderBy(peer => peer.Id.Value))
@@ -99,7 +92,6 @@ internal sealed class StatusHandlers(
                 WriteFollower(writer, peer);
             }
 
-            writer.WriteEndObject();
             writer.WriteEndObject();
         })));
 

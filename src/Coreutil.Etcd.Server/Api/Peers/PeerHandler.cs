@@ -150,15 +150,13 @@ internal sealed class PeerHandler(
         }, endsLine: true));
     }
 
-    private string Machine(Member known) => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
+    private string Machine(Member known) => EtcdJson.FormatObject(writer =>
     {
-        writer.WriteStartObject();
         writer.WriteString("name"u8, known.Name);
         writer.WriteString("state"u8, known.Id == member.Loop.Status.Leader?.Value ? "leader" : "follower");
         writer.WriteString("clientURL"u8, known.ClientUrls.FirstOrDefault() ?? "");
         writer.WriteString("peerURL"u8, known.PeerUrls.FirstOrDefault() ?? "");
-        writer.WriteEndObject();
-    }));
+    });
 
     private static Task SendAsync(HttpContext context, string json) =>
         Reply.WriteAsync(context, StatusCodes.Status200OK, Reply.Json, Encoding.UTF8.GetBytes(json + "\n"));

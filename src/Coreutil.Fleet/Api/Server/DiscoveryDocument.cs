@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Text.Json;
+using Coreutil.Etcd.Api;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;
@@ -9,59 +9,52 @@ namespace Coreutil.Fleet.Api.Server;
 /// </summary>
 internal static class DiscoveryDocument
 {
-    private static readonly byte[] _document = Write();
+    private static readonly byte[] _document = JsonWriting.CollectObject(WriteFields, new() { Indented = true }).ToArray();
 
     public static Task AnswerAsync(HttpContext http) => http.Request.Method == "GET"
         ? ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, _document)
         : ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only HTTP GET supported against this resource");
 
-    private static byte[] Write()
+    private static void WriteFields(Utf8JsonWriter json)
     {
-        var buffer = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(buffer, new JsonWriterOptions { Indented = true }))
+        foreach (var (name, value) in ((string, string)[])
+        [
+            ("kind", "discovery#restDescription"), ("discoveryVersion", "v1"), ("id", "fleet:v1"), ("name", "schema"), ("version", "v1"),
+            ("title", "fleet API"), ("description", "Units, machines and states of a fleet."), ("documentationLink", "man:fleetd(8)"),
+            ("protocol", "rest"), ("basePath", "/fleet/v1/"), ("rootUrl", "/"), ("servicePath", "fleet/v1/"), ("batchPath", "batch"),
+        ])
         {
-            json.WriteStartObject();
-            foreach (var (name, value) in ((string, string)[])
-            [
-                ("kind", "discovery#restDescription"), ("discoveryVersion", "v1"), ("id", "fleet:v1"), ("name", "schema"), ("version", "v1"),
-                ("title", "fleet API"), ("description", "Units, machines and states of a fleet."), ("documentationLink", "man:fleetd(8)"),
-                ("protocol", "rest"), ("basePath", "/fleet/v1/"), ("rootUrl", "/"), ("servicePath", "fleet/v1/"), ("batchPath", "batch"),
-            ])
-            {
-                json.WriteString(name, value);
-            }
-
-            json.WriteStartObject("schemas");
-            WriteSchema(json, "Machine", ("id", "string"), ("primaryIP", "string"), ("metadata", "object"));
-            WriteSchema(json, "MachinePage", ("machines", "[Machine]"), ("nextPageToken", "string"));
-            WriteSchema(json, "UnitOption", ("section", "string"), ("name", "string"), ("value", "string"));
-            WriteSchema(
-                json, "Unit", ("name", "string"), ("options", "[UnitOption]"), ("desiredState", "string"), ("currentState", "string"), ("machineID", "string"));
-            WriteSchema(json, "UnitPage", ("units", "[Unit]"), ("nextPageToken", "string"));
-            WriteSchema(
-                json, "UnitState", ("name", "string"), ("hash", "string"), ("machineID", "string"),
-                ("systemdLoadState", "string"), ("systemdActiveState", "string"), ("systemdSubState", "string"));
-            WriteSchema(json, "UnitStatePage", ("states", "[UnitState]"), ("nextPageToken", "string"));
-            json.WriteEndObject();
-            json.WriteStartObject("resources");
-            WriteResource(json, "Machines", new Method("list", "GET", "machines", Response: "MachinePage", Query: ["nextPageToken"]));
-            WriteResource(
-                json,
-                "Units",
-                new Method("list", "GET", "units", Response: "UnitPage", Query: ["nextPageToken"]),
-                new Method("get", "GET", "units/{unitName}", Response: "Unit"),
-                new Method("set", "PUT", "units/{unitName}", Request: "Unit"),
-                new Method("delete", "DELETE", "units/{unitName}"));
-            WriteResource(
-                json,
-                "UnitState",
-                new Method("list", "GET", "state", Response: "UnitStatePage", Query: ["nextPageToken", "unitName", "machineID"]),
-                new Method("get", "GET", "state/{unitName}", Response: "UnitState"));
-            json.WriteEndObject();
-            json.WriteEndObject();
+            json.WriteString(name, value);
         }
 
-        return buffer.WrittenSpan.ToArray();
+        json.WriteStartObject("schemas");
+        WriteSchema(json, "Machine", ("id", "string"), ("primaryIP", "string"), ("metadata", "object"));
+        WriteSchema(json, "MachinePage", ("machines", "[Machine]"), ("nextPageToken", "string"));
+        WriteSchema(json, "UnitOption", ("section", "string"), ("name", "string"), ("value", "string"));
+        WriteSchema(
+            json, "Unit", ("name", "string"), ("options", "[UnitOption]"),
+            ("desiredState", "string"), ("currentState", "string"), ("machineID", "string"));
+        WriteSchema(json, "UnitPage", ("units", "[Unit]"), ("nextPageToken", "string"));
+        WriteSchema(
+            json, "UnitState", ("name", "string"), ("hash", "string"), ("machineID", "string"),
+            ("systemdLoadState", "string"), ("systemdActiveState", "string"), ("systemdSubState", "string"));
+        WriteSchema(json, "UnitStatePage", ("states", "[UnitState]"), ("nextPageToken", "string"));
+        json.WriteEndObject();
+        json.WriteStartObject("resources");
+        WriteResource(json, "Machines", new Method("list", "GET", "machines", Response: "MachinePage", Query: ["nextPageToken"]));
+        WriteResource(
+            json,
+            "Units",
+            new Method("list", "GET", "units", Response: "UnitPage", Query: ["nextPageToken"]),
+            new Method("get", "GET", "units/{unitName}", Response: "Unit"),
+            new Method("set", "PUT", "units/{unitName}", Request: "Unit"),
+            new Method("delete", "DELETE", "units/{unitName}"));
+        WriteResource(
+            json,
+            "UnitState",
+            new Method("list", "GET", "state", Response: "UnitStatePage", Query: ["nextPageToken", "unitName", "machineID"]),
+            new Method("get", "GET", "state/{unitName}", Response: "UnitState"));
+        json.WriteEndObject();
     }
 
     private static void WriteSchema(Utf8JsonWriter json, string name, params (string Name, string Type)[] members)

@@ -41,14 +41,12 @@ internal sealed record EtcdLog(LogLevel Level, bool IsJson, ImmutableArray<strin
     };
 
     private static string FormatJson(DateTimeOffset now, LogLevel level, string category, string message) =>
-        Encoding.UTF8.GetString(EtcdJson.Write(json =>
+        EtcdJson.FormatObject(json =>
         {
-            json.WriteStartObject();
             json.WriteString("level"u8, _levels.First(known => known.Level >= level).Name);
             json.WriteString("ts"u8, now);
             json.WriteString("msg"u8, message);
-            json.WriteEndObject();
-        }));
+        });
 
     /// <summary>Opens the file for each line, so that logrotate may move it. A line that it cannot take goes to the fallback.</summary>
     private sealed class LogFile(string path, TextWriter fallback) : TextWriter

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
@@ -125,14 +124,8 @@ internal sealed class EtcdctlSession(AppletContext context)
     }
 
     /// <summary>Prints the result of a command, as the text of upstream etcdctl or as a JSON object.</summary>
-    public void Answer(ParseResult parsed, string text, Action<Utf8JsonWriter> fields) => context.Out.Write(!IsJson(parsed) ? text : Encoding.UTF8.GetString(EtcdJson.Write(
-        writer =>
-        {
-            writer.WriteStartObject();
-            fields(writer);
-            writer.WriteEndObject();
-        },
-        endsLine: true)));
+    public void Answer(ParseResult parsed, string text, Action<Utf8JsonWriter> fields) =>
+        context.Out.Write(IsJson(parsed) ? EtcdJson.FormatObject(fields) + "\n" : text);
 
     public void AnswerChange(ParseResult parsed, string text, string action, string kind, string name) => Answer(parsed, text + "\n", writer =>
     {

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Api;
@@ -48,16 +47,14 @@ internal sealed class KeyPrinter(AppletContext context, string format)
     /// <summary>
     /// Writes the JSON of upstream's client, which differs from the server's. The order is different, and value, nodes and prevNode are always present.
     /// </summary>
-    private static string JsonOf(KeyEvent occurred) => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
+    private static string JsonOf(KeyEvent occurred) => EtcdJson.FormatObject(writer =>
     {
-        writer.WriteStartObject();
         writer.WriteString("action"u8, occurred.Action);
         writer.WritePropertyName("node"u8);
         WriteNode(writer, occurred.Node);
         writer.WritePropertyName("prevNode"u8);
         WriteNode(writer, occurred.PrevNode);
-        writer.WriteEndObject();
-    }));
+    });
 
     private static void WriteNode(Utf8JsonWriter writer, KeyNode? node)
     {

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 
@@ -53,9 +52,8 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl) : Du
         return itself.Concat(node.Nodes.IsDefault ? [] : node.Nodes.SelectMany(Of));
     }
 
-    public override string ToJson() => Encoding.UTF8.GetString(EtcdJson.Write(writer =>
+    public override string ToJson() => EtcdJson.FormatObject(writer =>
     {
-        writer.WriteStartObject();
         WriteText(writer, "key", Key);
         if (Value is null)
         {
@@ -75,9 +73,7 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl) : Du
         {
             writer.WriteString("expiration"u8, deadline.UtcDateTime);
         }
-
-        writer.WriteEndObject();
-    }));
+    });
 
     /// <exception cref="FormatException">The line is invalid. The message contains the line number and the reason.</exception>
     public static DumpLine ParseLine(string line, long lineNumber)

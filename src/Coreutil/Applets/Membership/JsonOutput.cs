@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Coreutil.Cluster.Join;
+using Coreutil.Etcd.Api;
 using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Applets.Membership;
@@ -7,12 +8,7 @@ namespace Coreutil.Applets.Membership;
 /// <summary>What the commands of setup and node print with <c>-o json</c>: one value on one line.</summary>
 internal static class JsonOutput
 {
-    public static string OfObject(Action<Utf8JsonWriter> writeFields) => OutputOption.Format(json =>
-    {
-        json.WriteStartObject();
-        writeFields(json);
-        json.WriteEndObject();
-    });
+    public static string OfObject(Action<Utf8JsonWriter> writeFields) => OutputOption.Format(json => json.WriteObject(writeFields));
 
     public static string OfList<T>(IEnumerable<T> items, Action<Utf8JsonWriter, T> writeFields) => OutputOption.Format(json =>
     {

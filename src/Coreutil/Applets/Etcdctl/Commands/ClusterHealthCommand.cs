@@ -151,11 +151,9 @@ internal static class ClusterHealthCommand
     private static void Write(Utf8JsonWriter writer, IEnumerable<MemberHealth> report, bool isHealthy)
     {
         writer.WriteBoolean("healthy"u8, isHealthy);
-        writer.WriteStartArray("members"u8);
-        foreach (var health in report)
+        writer.WriteObjects("members", report, health =>
         {
             var (member, state, url, failures) = health;
-            writer.WriteStartObject();
             writer.WriteString("id"u8, member.IdText);
             writer.WriteString("name"u8, member.Name);
             writer.WriteString("host"u8, member.PeerHost);
@@ -164,10 +162,7 @@ internal static class ClusterHealthCommand
             writer.WriteStrings("failures", failures);
             writer.WriteString("reason"u8, health.Reason ?? "");
             writer.WriteString("doubt"u8, health.Doubt ?? "");
-            writer.WriteEndObject();
-        }
-
-        writer.WriteEndArray();
+        });
     }
 
     private const string Healthy = "healthy";

@@ -170,10 +170,8 @@ internal static class MemberCommand
 
     private static void WriteMembers(Utf8JsonWriter writer, ImmutableArray<Member> members, ulong? leader)
     {
-        writer.WriteStartArray("members"u8);
-        foreach (var member in members)
+        writer.WriteObjects("members", members, member =>
         {
-            writer.WriteStartObject();
             writer.WriteString("id"u8, member.IdText);
             writer.WriteString("name"u8, member.Name);
             writer.WriteStrings("peerURLs", member.PeerUrls);
@@ -182,10 +180,6 @@ internal static class MemberCommand
             {
                 writer.WriteBoolean("isLeader"u8, member.Id == leader);
             }
-
-            writer.WriteEndObject();
-        }
-
-        writer.WriteEndArray();
+        });
     }
 }
