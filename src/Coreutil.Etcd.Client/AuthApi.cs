@@ -42,11 +42,7 @@ public sealed class AuthApi(EtcdHttpClient http) : IAuthApi
         writer =>
         {
             writer.WriteString("user"u8, user);
-            if (password.Length > 0)
-            {
-                writer.WriteString("password"u8, password);
-            }
-
+            writer.WriteIfNotEmpty("password", password);
             writer.WriteNull("roles"u8);
         },
         cancel);

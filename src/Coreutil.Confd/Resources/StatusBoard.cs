@@ -168,11 +168,7 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
         {
             writer.WriteStartObject();
             writer.WriteString(nameOf, name);
-            if (tally.Destination.Length > 0)
-            {
-                writer.WriteString("dest", tally.Destination);
-            }
-
+            writer.WriteIfNotEmpty("dest", tally.Destination);
             writer.WriteNumber("runs", tally.Runs);
             writer.WriteNumber("updates", tally.Updates);
             writer.WriteNumber("failures", tally.Failures);

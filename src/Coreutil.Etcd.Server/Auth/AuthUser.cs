@@ -44,17 +44,9 @@ internal sealed record AuthUser(string Name, string Password, ImmutableArray<str
     {
         writer.WriteStartObject();
         writer.WriteString("user"u8, Name);
-        if (Password.Length > 0)
-        {
-            writer.WriteString("password"u8, Password);
-        }
-
+        writer.WriteIfNotEmpty("password", Password);
         AuthRole.WriteTexts(writer, "roles", Roles);
-        if (IsOfV3)
-        {
-            writer.WriteBoolean("v3"u8, true);
-        }
-
+        writer.WriteIfTrue("v3", IsOfV3);
         writer.WriteEndObject();
     }
 }

@@ -25,11 +25,7 @@ public static class FleetJson
         json.WriteStartObject("error");
         json.WriteNumber("code", status);
         json.WriteString("message", message);
-        if (code is not null)
-        {
-            json.WriteString(CodeMember, code);
-        }
-
+        json.WriteIfPresent(CodeMember, code);
         if (blocker is not null)
         {
             json.WritePropertyName(BlockerMember);
@@ -46,10 +42,7 @@ public static class FleetJson
             json.WriteArray(member, items, item => writeItem(json, item));
         }
 
-        if (nextPageToken is not null)
-        {
-            json.WriteString("nextPageToken", nextPageToken);
-        }
+        json.WriteIfPresent("nextPageToken", nextPageToken);
     });
 
     public static byte[] One<T>(T item, Action<Utf8JsonWriter, T> writeItem) =>
@@ -58,29 +51,23 @@ public static class FleetJson
     public static void WriteMachine(Utf8JsonWriter json, MachineState machine)
     {
         json.WriteStartObject();
-        WriteText(json, "id", machine.Id);
+        json.WriteIfNotEmpty("id", machine.Id);
         if (!machine.Metadata.IsEmpty)
         {
-            json.WriteStartObject("metadata");
-            foreach (var (key, value) in machine.Metadata)
-            {
-                json.WriteString(key, value);
-            }
-
-            json.WriteEndObject();
+            json.WritePairs("metadata", machine.Metadata);
         }
 
-        WriteText(json, "primaryIP", machine.PublicIp);
-        WriteText(json, "x-name", machine.HostName);
+        json.WriteIfNotEmpty("primaryIP", machine.PublicIp);
+        json.WriteIfNotEmpty("x-name", machine.HostName);
         json.WriteEndObject();
     }
 
     public static void WriteUnit(Utf8JsonWriter json, Job job, string? currentState)
     {
         json.WriteStartObject();
-        WriteText(json, "currentState", currentState);
+        json.WriteIfNotEmpty("currentState", currentState);
         json.WriteString("desiredState", job.TargetState.ToWireName());
-        WriteText(json, "machineID", job.TargetMachine);
+        json.WriteIfNotEmpty("machineID", job.TargetMachine);
         json.WriteString("name", job.Name);
         var options = UnitText.Read(job.Unit.Text);
         if (!options.IsEmpty)
@@ -95,21 +82,21 @@ public static class FleetJson
     {
         json.WriteObjects("options", options, option =>
         {
-            WriteText(json, "name", option.Name);
-            WriteText(json, "section", option.Section);
-            WriteText(json, "value", option.Value);
+            json.WriteIfNotEmpty("name", option.Name);
+            json.WriteIfNotEmpty("section", option.Section);
+            json.WriteIfNotEmpty("value", option.Value);
         });
     }
 
     public static void WriteState(Utf8JsonWriter json, PublishedState state)
     {
         json.WriteStartObject();
-        WriteText(json, "hash", state.UnitHash);
-        WriteText(json, "machineID", state.MachineId);
-        WriteText(json, "name", state.UnitName);
-        WriteText(json, "systemdActiveState", state.State.ActiveState);
-        WriteText(json, "systemdLoadState", state.State.LoadState);
-        WriteText(json, "systemdSubState", state.State.SubState);
+        json.WriteIfNotEmpty("hash", state.UnitHash);
+        json.WriteIfNotEmpty("machineID", state.MachineId);
+        json.WriteIfNotEmpty("name", state.UnitName);
+        json.WriteIfNotEmpty("systemdActiveState", state.State.ActiveState);
+        json.WriteIfNotEmpty("systemdLoadState", state.State.LoadState);
+        json.WriteIfNotEmpty("systemdSubState", state.State.SubState);
         RestartsJson.Write(json, state.State.Restarts);
         TroubleJson.Write(json, state);
         ContainerJson.Write(json, state.Container);
@@ -131,15 +118,15 @@ public static class FleetJson
     {
         json.WriteStartObject();
         json.WriteString("name", report.UnitName);
-        WriteText(json, "machineID", report.MachineId);
+        json.WriteIfNotEmpty("machineID", report.MachineId);
         json.WriteString("summary", report.Summary);
-        WriteText(json, "failure", report.Failure);
-        WriteText(json, "stop", report.Stop);
+        json.WriteIfNotEmpty("failure", report.Failure);
+        json.WriteIfNotEmpty("stop", report.Stop);
         json.WriteStrings("dependents", report.Dependents);
         json.WriteObjects("machines", report.Machines, machine =>
         {
             json.WriteString("id", machine.MachineId);
-            WriteText(json, "obstacle", machine.Obstacle);
+            json.WriteIfNotEmpty("obstacle", machine.Obstacle);
             json.WriteNumber("units", machine.Units);
             if (machine.Use is { } use)
             {
@@ -198,8 +185,8 @@ public static class FleetJson
         json.WriteObjects(member, machines, machine =>
         {
             json.WriteString("id", machine.Id);
-            WriteText(json, "primaryIP", machine.PrimaryIp);
-            WriteText(json, "name", machine.Name);
+            json.WriteIfNotEmpty("primaryIP", machine.PrimaryIp);
+            json.WriteIfNotEmpty("name", machine.Name);
             if (machine.LastSeen is { } time)
             {
                 json.WriteString("lastSeen", time);
@@ -262,14 +249,6 @@ public static class FleetJson
         JsonValueKind.True or JsonValueKind.False => "bool",
         var kind => kind.ToString().ToLowerInvariant(),
     };
-
-    private static void WriteText(Utf8JsonWriter json, string name, string? text)
-    {
-        if (!string.IsNullOrEmpty(text))
-        {
-            json.WriteString(name, text);
-        }
-    }
 
     private static byte[] Write(Action<Utf8JsonWriter> writeFields) => JsonWriting.CollectObject(writeFields, _options).ToArray();
 }

@@ -51,7 +51,7 @@ public static class RegistryJson
     {
         json.WriteString("ID", machine.Id);
         json.WriteString("PublicIP", machine.PublicIp);
-        WritePairs(json, "Metadata", machine.Metadata);
+        json.WritePairs("Metadata", machine.Metadata);
         json.WriteStartObject("Capabilities");
         json.WriteBoolean("DISABLE_ENGINE", machine.IsEngineDisabled);
         json.WriteBoolean("GRPC", false);
@@ -63,47 +63,19 @@ public static class RegistryJson
             json.WriteNumber(RevisionMember, machine.Revision);
         }
 
-        if (machine.CoreutilVersion.Length > 0)
-        {
-            json.WriteString(VersionMember, machine.CoreutilVersion);
-        }
-
-        if (machine.HostName.Length > 0)
-        {
-            json.WriteString(HostNameMember, machine.HostName);
-        }
-
-        if (machine.HasLostAddress)
-        {
-            json.WriteBoolean(AddressLostMember, true);
-        }
-
-        if (machine.SecretKeyId is { } keyId)
-        {
-            json.WriteString(KeyMember, keyId);
-        }
-
+        json.WriteIfNotEmpty(VersionMember, machine.CoreutilVersion);
+        json.WriteIfNotEmpty(HostNameMember, machine.HostName);
+        json.WriteIfTrue(AddressLostMember, machine.HasLostAddress);
+        json.WriteIfPresent(KeyMember, machine.SecretKeyId);
         if (machine.ContainerEngine is { } engine)
         {
             json.WriteString(EngineMember, $"{engine}");
             json.WriteString(ArchitectureMember, machine.Architecture);
         }
 
-        if (machine.Disk is { } disk)
-        {
-            json.WriteString(DiskMember, disk);
-        }
-
-        if (machine.HasRestic)
-        {
-            json.WriteBoolean(ResticMember, true);
-        }
-
-        if (machine.HasFence)
-        {
-            json.WriteBoolean(FenceMember, true);
-        }
-
+        json.WriteIfPresent(DiskMember, machine.Disk);
+        json.WriteIfTrue(ResticMember, machine.HasRestic);
+        json.WriteIfTrue(FenceMember, machine.HasFence);
         if (machine.CanReboot)
         {
             json.WriteBoolean(RebootMember, machine.NeedsReboot);
@@ -111,7 +83,7 @@ public static class RegistryJson
 
         if (!machine.DataOf.IsEmpty)
         {
-            WritePairs(json, DataMember, machine.DataOf);
+            json.WritePairs(DataMember, machine.DataOf);
         }
 
         if (machine.Ingress is { } ingress)
@@ -219,7 +191,7 @@ public static class RegistryJson
         json.WriteArray("UnitHash", Convert.FromHexString(version.Hash), part => json.WriteNumberValue(part));
         if (!version.Exceptions.IsEmpty)
         {
-            WritePairs(json, ExceptionsMember, version.Exceptions);
+            json.WritePairs(ExceptionsMember, version.Exceptions);
         }
     });
 
@@ -243,42 +215,23 @@ public static class RegistryJson
         json.WriteString("unitHash", state.UnitHash);
         RestartsJson.Write(json, state.State.Restarts);
         TroubleJson.Write(json, state);
-        if (state.Instance is { } instance)
-        {
-            json.WriteString(InstanceMember, instance);
-        }
-
-        if (state.Endpoint is { } endpoint)
-        {
-            json.WriteString(EndpointMember, endpoint);
-        }
-
+        json.WriteIfPresent(InstanceMember, state.Instance);
+        json.WriteIfPresent(EndpointMember, state.Endpoint);
         if (state.Withdrawal is { } withdrawal)
         {
             json.WritePropertyName(WithdrawalMember);
             JsonSerializer.Serialize(json, withdrawal, OperationJson.Default.Withdrawal);
         }
 
-        if (state.CheckWarning is { } warning)
-        {
-            json.WriteString(CheckWarningMember, warning);
-        }
-
+        json.WriteIfPresent(CheckWarningMember, state.CheckWarning);
         ContainerJson.Write(json, state.Container);
         if (state.Failures > 0)
         {
             json.WriteNumber(FailuresMember, state.Failures);
         }
 
-        if (state.IsInCrashLoop)
-        {
-            json.WriteBoolean(CrashLoopMember, true);
-        }
-
-        if (state.State.IsRestartClean)
-        {
-            json.WriteBoolean(CleanRestartMember, true);
-        }
+        json.WriteIfTrue(CrashLoopMember, state.IsInCrashLoop);
+        json.WriteIfTrue(CleanRestartMember, state.State.IsRestartClean);
     });
 
     public static PublishedState? ReadState(string unitName, string machineId, string text) => Read(text, root => new PublishedState(
@@ -338,15 +291,8 @@ public static class RegistryJson
     {
         json.WriteString("publicIP", host.PublicIp);
         json.WriteString("hostName", host.Name);
-        if (host.IsForgotten)
-        {
-            json.WriteBoolean("forgotten", true);
-        }
-
-        if (host.HasIngress)
-        {
-            json.WriteBoolean("ingress", true);
-        }
+        json.WriteIfTrue("forgotten", host.IsForgotten);
+        json.WriteIfTrue("ingress", host.HasIngress);
     });
 
     public static KnownHost? ReadHost(string text) =>
@@ -393,11 +339,7 @@ public static class RegistryJson
             json.WriteString("name", unit.Name);
             json.WriteString("hash", unit.Hash);
             json.WriteString("state", unit.TargetState.ToWireName());
-            if (unit.StopId is { } stopId)
-            {
-                json.WriteString("stopped", stopId);
-            }
-
+            json.WriteIfPresent("stopped", unit.StopId);
             if (assignment.Previews.TryGetValue(unit.Name, out string? preview))
             {
                 json.WriteString("preview", preview);
@@ -425,20 +367,9 @@ public static class RegistryJson
             JsonSerializer.Serialize(json, assignment.Copies, OperationJson.Default.RecordedCopies);
         }
 
-        if (assignment.Disk is { } disk)
-        {
-            json.WriteString("disk", disk);
-        }
-
-        if (assignment.Reboot is { } instance)
-        {
-            json.WriteString("reboot", instance);
-        }
-
-        if (assignment.Epoch is { } epoch)
-        {
-            json.WriteString("epoch", epoch);
-        }
+        json.WriteIfPresent("disk", assignment.Disk);
+        json.WriteIfPresent("reboot", assignment.Reboot);
+        json.WriteIfPresent("epoch", assignment.Epoch);
     });
 
     public static Assignment? ReadAssignment(string text) => Read(text, root => new Assignment(
@@ -489,17 +420,6 @@ public static class RegistryJson
 
     private static ImmutableArray<string>? ReadNames(JsonElement root, string member) =>
         root.TryGetProperty(member, out var names) ? [.. names.EnumerateArray().Select(name => name.GetString() ?? "")] : null;
-
-    private static void WritePairs(Utf8JsonWriter json, string name, ImmutableSortedDictionary<string, string> pairs)
-    {
-        json.WriteStartObject(name);
-        foreach (var (key, value) in pairs)
-        {
-            json.WriteString(key, value);
-        }
-
-        json.WriteEndObject();
-    }
 
     private static ImmutableSortedDictionary<string, string> ReadPairs(JsonElement root, string name) =>
         root.TryGetProperty(name, out var pairs) && pairs.ValueKind == JsonValueKind.Object

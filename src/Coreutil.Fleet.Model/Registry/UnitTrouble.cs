@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Coreutil.Etcd.Api;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Registry;
@@ -47,21 +48,9 @@ public static class TroubleJson
 
     public static void Write(Utf8JsonWriter json, PublishedState state)
     {
-        if (state.Trouble is { } text)
-        {
-            json.WriteString(Member, text);
-        }
-
-        if (state.TroubleCode is { } code)
-        {
-            json.WriteString(CodeMember, code.ToString());
-        }
-
-        if (state.Start is { } start)
-        {
-            json.WriteString(StartMember, start.ToString());
-        }
-
+        json.WriteIfPresent(Member, state.Trouble);
+        json.WriteIfPresent(CodeMember, state.TroubleCode?.ToString());
+        json.WriteIfPresent(StartMember, state.Start?.ToString());
         if (state.PrimaryClaim is { } claim)
         {
             json.WriteNumber(ClaimMember, claim);

@@ -66,11 +66,7 @@ internal sealed class KeyPrinter(AppletContext context, string format)
 
         writer.WriteStartObject();
         writer.WriteString("key"u8, node.Key);
-        if (node.IsDirectory)
-        {
-            writer.WriteBoolean("dir"u8, true);
-        }
-
+        writer.WriteIfTrue("dir", node.IsDirectory);
         writer.WriteString("value"u8, node.Value ?? "");
         writer.WritePropertyName("nodes"u8);
         WriteNodes(writer, node);
