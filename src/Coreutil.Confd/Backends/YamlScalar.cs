@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Coreutil.Confd.Templates;
+using Coreutil.Core.Go;
 
 namespace Coreutil.Confd.Backends;
 
@@ -32,7 +33,7 @@ internal static partial class YamlScalar
         }
 
         string plain = text.Replace("_", "", StringComparison.Ordinal);
-        if (Integer(plain) is { } integer)
+        if (GoInteger.Parse(plain) is { } integer)
         {
             return integer >= long.MinValue && integer <= long.MaxValue ? integer.ToString(CultureInfo.InvariantCulture) : text;
         }
@@ -46,33 +47,6 @@ internal static partial class YamlScalar
         double number = double.Parse(plain, NumberStyles.Float, CultureInfo.InvariantCulture);
         double largest = plain.AsSpan().ContainsAny(".eE") ? double.MaxValue : long.MaxValue;
         return Math.Abs(number) <= largest ? FloatFormat.Format(number, 'f', -1) : text;
-    }
-
-    /// <summary>Stops growing beyond 64 bits, so a long row of digits takes linear time.</summary>
-    private static Int128? Integer(string text)
-    {
-        bool isNegative = text[0] == '-';
-        string body = text[0] is '+' or '-' ? text[1..] : text;
-        int radix = body is ['0', 'x' or 'X', ..] ? 16 : body is ['0', 'b' or 'B', ..] ? 2 : body is ['0', _, ..] ? 8 : 10;
-        string digits = body is ['0', 'x' or 'X' or 'b' or 'B' or 'o' or 'O', ..] ? body[2..] : body;
-        if (digits.Length == 0)
-        {
-            return null;
-        }
-
-        Int128 value = 0;
-        foreach (char c in digits)
-        {
-            int digit = char.IsAsciiHexDigit(c) ? Convert.ToInt32(c.ToString(), 16) : radix;
-            if (digit >= radix)
-            {
-                return null;
-            }
-
-            value = Int128.Min((value * radix) + digit, ulong.MaxValue);
-        }
-
-        return isNegative ? -value : value;
     }
 
     [GeneratedRegex(@"^[-+.]?[0-9]|^[-+]\.[0-9]")]

@@ -55,7 +55,7 @@ internal sealed record NumberLiteral(string Text)
             return (Simplify(text, new Complex(0, alone)), "");
         }
 
-        if (ParseInteger(text) is { } big)
+        if ((BigInteger?)GoInteger.Parse(text) is { } big)
         {
             if (big >= long.MinValue && big <= long.MaxValue)
             {
@@ -89,46 +89,6 @@ internal sealed record NumberLiteral(string Text)
         Float = value.Imaginary == 0 ? value.Real : null,
         Int = value.Imaginary == 0 && Math.Truncate(value.Real) == value.Real ? (long)value.Real : null,
     };
-
-    /// <summary>Parses an integer with Go's syntax: the prefixes 0x, 0o, 0b and 0 (octal), and underscores between digits.</summary>
-    private static BigInteger? ParseInteger(string text)
-    {
-        bool isNegative = text[0] == '-';
-        string body = text[0] is '+' or '-' ? text[1..] : text;
-        bool hasUnderscore = body.Contains('_', StringComparison.Ordinal);
-        int radix = 10;
-        if (body.Length > 1 && body[0] == '0')
-        {
-            radix = body[1] switch { 'x' or 'X' => 16, 'b' or 'B' => 2, _ => 8 };
-            body = body[1] is 'x' or 'X' or 'b' or 'B' or 'o' or 'O' ? body[2..] : body[1..];
-        }
-
-        if (hasUnderscore && (body.EndsWith('_') || body.Contains("__", StringComparison.Ordinal) || text[0] == '_'))
-        {
-            return null;
-        }
-
-        BigInteger value = 0;
-        string digits = body.Replace("_", "", StringComparison.Ordinal);
-        if (digits.Length == 0)
-        {
-            return null;
-        }
-
-        foreach (char c in digits)
-        {
-            int digit = char.IsAsciiHexDigit(c) ? int.Parse(c.ToString(), NumberStyles.HexNumber, CultureInfo.InvariantCulture) : radix;
-            if (digit >= radix)
-            {
-                return null;
-            }
-
-            // Stop calculating when the value exceeds all integer types. Otherwise the time would be quadratic in the number of digits.
-            value = value > ulong.MaxValue ? value : (value * radix) + digit;
-        }
-
-        return isNegative ? -value : value;
-    }
 
     private static double? ParseFloat(string text)
     {

@@ -14,35 +14,45 @@ public static class GoInteger
     public static string? Read(string text, out long value)
     {
         value = 0;
-        bool isNegative = text.StartsWith('-');
-        string literal = text[(isNegative || text.StartsWith('+') ? 1 : 0)..];
-        var (digits, radix) = Split(literal);
         // An underscore needs a digit on both sides. A prefix such as 0x counts as a digit.
-        if (digits.Length == 0 || digits.EndsWith('_') || digits.Contains("__", StringComparison.Ordinal) || (digits[0] == '_' && digits.Length == literal.Length))
+        if (text is ['_', ..] or ['+' or '-', '_', ..] || Parse(text) is not { } number)
         {
             return ParseError;
         }
 
-        UInt128 sum = 0;
-        bool fits = true;
-        foreach (char digit in digits.Where(digit => digit != '_'))
-        {
-            int number = char.IsAsciiHexDigit(digit) ? int.Parse([digit], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture) : radix;
-            if (number >= radix)
-            {
-                return ParseError;
-            }
-
-            fits = fits && (sum = (sum * (uint)radix) + (uint)number) <= (UInt128)long.MaxValue + (isNegative ? 1u : 0u);
-        }
-
-        if (!fits)
+        if (number < long.MinValue || number > long.MaxValue)
         {
             return "value out of range";
         }
 
-        value = isNegative ? (long)-(Int128)sum : (long)sum;
+        value = (long)number;
         return null;
+    }
+
+    /// <summary>Returns null if the text is no integer. The magnitude stops at 2^64, which exceeds all of Go's types.</summary>
+    public static Int128? Parse(string text)
+    {
+        bool isNegative = text.StartsWith('-');
+        string literal = text[(isNegative || text.StartsWith('+') ? 1 : 0)..];
+        var (digits, radix) = Split(literal);
+        if (digits.Length == 0 || digits.EndsWith('_') || digits.Contains("__", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        Int128 sum = 0;
+        foreach (char digit in digits.Where(digit => digit != '_'))
+        {
+            int number = char.IsAsciiHexDigit(digit) ? int.Parse([digit], NumberStyles.HexNumber, CultureInfo.InvariantCulture) : radix;
+            if (number >= radix)
+            {
+                return null;
+            }
+
+            sum = Int128.Min((sum * radix) + number, Int128.One << 64);
+        }
+
+        return isNegative ? -sum : sum;
     }
 
     private static (string Digits, int Radix) Split(string literal) => literal switch
