@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Numerics;
 
 namespace Coreutil.Confd.Templates;
 
@@ -127,58 +126,16 @@ internal static class FloatFormat
             return new Decimal("", 0);
         }
 
-        if (precision == Shortest)
+        string format = (precision, isFixed) switch
         {
-            string shortest = value.ToString("R", CultureInfo.InvariantCulture);
-            int e = shortest.IndexOf('E', StringComparison.Ordinal);
-            string digits = (e < 0 ? shortest : shortest[..e]).Replace(".", "", StringComparison.Ordinal).TrimStart('0').TrimEnd('0');
-            return new Decimal(digits, PointOf(shortest, e));
-        }
-
-        var exact = Exact(value);
-        int keep = isFixed ? exact.Point + precision : precision;
-        if (keep >= exact.Digits.Length)
-        {
-            return exact;
-        }
-
-        if (keep < 0)
-        {
-            return new Decimal("", 0);
-        }
-
-        string kept = exact.Digits[..keep];
-        string rest = exact.Digits[keep..];
-        bool isHalf = rest[0] == '5' && rest.Length == 1;
-        bool roundsUp = isHalf ? keep > 0 && (kept[^1] - '0') % 2 == 1 : rest[0] >= '5';
-        var number = BigInteger.Parse("0" + kept, CultureInfo.InvariantCulture) + (roundsUp ? 1 : 0);
-        string rounded = number.IsZero ? "" : number.ToString(CultureInfo.InvariantCulture);
-        int point = exact.Point + rounded.Length - keep;
-        return rounded.Length == 0 ? new Decimal("", 0) : new Decimal(rounded.TrimEnd('0'), point);
-    }
-
-    private static int PointOf(string shortest, int e)
-    {
-        string mantissa = e < 0 ? shortest : shortest[..e];
-        int exponent = e < 0 ? 0 : int.Parse(shortest[(e + 1)..], CultureInfo.InvariantCulture);
-        int point = mantissa.IndexOf('.', StringComparison.Ordinal);
-        string whole = (point < 0 ? mantissa : mantissa[..point]).TrimStart('0');
-        if (whole.Length > 0)
-        {
-            return whole.Length + exponent;
-        }
-
-        string fraction = mantissa[(point + 1)..];
-        return exponent - (fraction.Length - fraction.TrimStart('0').Length);
-    }
-
-    /// <summary>Returns all decimal digits. Every double has finitely many.</summary>
-    private static Decimal Exact(double value)
-    {
-        var (mantissa, exponent) = Parts(value);
-        var scaled = exponent >= 0 ? mantissa * BigInteger.Pow(2, exponent) : mantissa * BigInteger.Pow(5, -exponent);
-        string digits = scaled.ToString(CultureInfo.InvariantCulture);
-        int point = exponent >= 0 ? digits.Length : digits.Length + exponent;
-        return new Decimal(digits.TrimEnd('0'), point);
+            (Shortest, _) => "R",
+            (_, true) => $"F{precision}",
+            _ => $"E{precision - 1}",
+        };
+        string[] parts = value.ToString(format, CultureInfo.InvariantCulture).Split('E');
+        int exponent = parts is [_, var power] ? int.Parse(power, CultureInfo.InvariantCulture) : 0;
+        int decimals = parts[0].Split('.') is [_, var fraction] ? fraction.Length : 0;
+        string digits = parts[0].Replace(".", "", StringComparison.Ordinal).TrimStart('0');
+        return digits.Length == 0 ? new Decimal("", 0) : new Decimal(digits.TrimEnd('0'), digits.Length - decimals + exponent);
     }
 }
