@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
 using Coreutil.Confd.Templates;
 using Coreutil.Core.Go;
 
@@ -15,12 +16,7 @@ internal sealed class GoJson
     /// <summary>The nesting limit. Go allows 10000. The lower limit prevents a stack overflow in this parser and in the code that prints the value.</summary>
     private const int DeepestNesting = 1000;
 
-    private readonly string _text;
-    private int _at;
-    private int _depth;
     private int _count;
-
-    private GoJson(string text) => _text = text;
 
     public static GoMap ParseObject(string text) => Parse(text) switch
     {
@@ -42,151 +38,74 @@ internal sealed class GoJson
         return new FunctionException($"json: cannot unmarshal {kind} into Go value of type {type}");
     }
 
-    public static object? Parse(string text) =>
-        GoJsonSyntax.Refuse(GoText.ToBytes(text)) is { } failure ? throw new FunctionException(failure) : new GoJson(text).ReadValue();
-
-    private object? ReadValue()
+    public static object? Parse(string text)
     {
-        char first = SkipSpace();
-        switch (first)
+        byte[] bytes = GoText.ToBytes(text);
+        if (GoJsonSyntax.Refuse(bytes) is { } failure)
         {
-            case '{':
-                return ReadNested(ReadObject);
-            case '[':
-                return ReadNested(ReadArray);
-            case '"':
-                return ReadString();
-            case 't' or 'n':
-                _at += "true".Length;
-                return first == 't' ? true : null;
-            case 'f':
-                _at += "false".Length;
-                return false;
-            default:
-                return ReadNumber();
+            throw new FunctionException(failure);
         }
+
+        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { MaxDepth = DeepestNesting + 1 });
+        reader.Read();
+        return new GoJson().ReadValue(ref reader);
     }
 
-    /// <summary>Reads a value in a list or an object. Their number is limited, because values need much more memory than their text.</summary>
-    private object? ReadElement()
+    private object? ReadValue(ref Utf8JsonReader reader) => reader.TokenType switch
+    {
+        JsonTokenType.Null => null,
+        JsonTokenType.True or JsonTokenType.False => reader.GetBoolean(),
+        JsonTokenType.String => ReadString(reader.ValueSpan),
+        JsonTokenType.Number => ReadNumber(GoText.FromBytes(reader.ValueSpan)),
+        _ when reader.CurrentDepth >= DeepestNesting || !RuntimeHelpers.TryEnsureSufficientExecutionStack() =>
+            throw new FunctionException("exceeded max depth"),
+        JsonTokenType.StartObject => ReadObject(ref reader),
+        _ => ReadArray(ref reader),
+    };
+
+    /// <summary>Reads a value in a list or an object. Their number is limited, because values need more memory than their text.</summary>
+    private object? ReadElement(ref Utf8JsonReader reader)
     {
         Limits.CheckList(++_count, "json");
-        return ReadValue();
+        return ReadValue(ref reader);
     }
 
-    private object ReadNested(Func<object> read)
-    {
-        if (++_depth > DeepestNesting || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
-        {
-            throw new FunctionException("exceeded max depth");
-        }
-
-        _at++;
-        object value = read();
-        _at++;
-        _depth--;
-        return value;
-    }
-
-    private GoMap ReadObject()
+    private GoMap ReadObject(ref Utf8JsonReader reader)
     {
         var map = new GoMap();
-        while (SkipSpace() != '}')
+        while (reader.Read() && reader.TokenType != JsonTokenType.EndObject)
         {
-            string key = ReadString();
-            SkipSpace();
-            _at++;
-            map[key] = ReadElement();
-            SkipComma();
+            string key = ReadString(reader.ValueSpan);
+            reader.Read();
+            map[key] = ReadElement(ref reader);
         }
 
         return map;
     }
 
-    private GoSlice ReadArray()
+    private GoSlice ReadArray(ref Utf8JsonReader reader)
     {
         var elements = new List<object?>();
-        while (SkipSpace() != ']')
+        while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
         {
-            elements.Add(ReadElement());
-            SkipComma();
+            elements.Add(ReadElement(ref reader));
         }
 
         return new GoSlice(GoTypes.InterfaceSlice, elements);
     }
 
-    private string ReadString()
+    /// <summary>Bytes that are not UTF-8 and lone surrogates become U+FFFD. The reader's GetString would refuse them.</summary>
+    private static string ReadString(ReadOnlySpan<byte> escaped)
     {
-        var text = new StringBuilder();
-        for (_at++; _text[_at] != '"';)
-        {
-            char c = _text[_at++];
-            text.Append(c == '\\' ? ReadEscape() : c.ToString());
-        }
+        string text = string.Concat(GoText.Runes(GoText.FromBytes(escaped)).Select(part => part.Rune.ToString()));
 
-        _at++;
-
-        // Bytes that are not UTF-8 become U+FFFD.
-        return string.Concat(GoText.Runes(text.ToString()).Select(part => GoText.FromRune(part.Rune)));
+        // Regex.Unescape knows all escapes of JSON, and the check of the syntax has refused any other.
+        return GoText.FromUtf16(Regex.Unescape(text));
     }
 
-    private string ReadEscape()
+    private static double ReadNumber(string digits)
     {
-        char c = _text[_at++];
-        if (c != 'u')
-        {
-            return c switch { 'b' => "\b", 'f' => "\f", 'n' => "\n", 'r' => "\r", 't' => "\t", _ => c.ToString() };
-        }
-
-        char unit = ReadUnit();
-        if (char.IsHighSurrogate(unit) && _text.AsSpan(_at) is ['\\', 'u', ..])
-        {
-            int before = _at;
-            _at += 2;
-            char low = ReadUnit();
-            if (char.IsLowSurrogate(low))
-            {
-                return GoText.FromCodePoint(char.ConvertToUtf32(unit, low));
-            }
-
-            _at = before;
-        }
-
-        return GoText.FromCodePoint(unit);
-    }
-
-    /// <summary>Reads the four digits of a UTF-16 code unit.</summary>
-    private char ReadUnit()
-    {
-        _at += 4;
-        return (char)int.Parse(_text.AsSpan(_at - 4, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
-    }
-
-    private double ReadNumber()
-    {
-        int length = _text.AsSpan(_at).IndexOfAnyExcept("+-.0123456789Ee");
-        string digits = length < 0 ? _text[_at..] : _text.Substring(_at, length);
-        _at += digits.Length;
         double number = double.Parse(digits, NumberStyles.Float, CultureInfo.InvariantCulture);
         return double.IsFinite(number) ? number : throw new FunctionException($"json: cannot unmarshal number {digits} into Go value of type float64");
-    }
-
-    /// <summary>Returns the next character that is no white space.</summary>
-    private char SkipSpace()
-    {
-        while (_text[_at] is ' ' or '\t' or '\r' or '\n')
-        {
-            _at++;
-        }
-
-        return _text[_at];
-    }
-
-    private void SkipComma()
-    {
-        if (SkipSpace() == ',')
-        {
-            _at++;
-        }
     }
 }
