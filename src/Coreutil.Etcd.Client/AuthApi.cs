@@ -64,7 +64,7 @@ public sealed class AuthApi(EtcdHttpClient http) : IAuthApi
         using var found = await http.SendJsonAsync(new(HttpMethod.Get, PathOf(Roles, role)), cancel);
         return found.RootElement.TryGetProperty("permissions"u8, out var permissions) && permissions.ValueKind == JsonValueKind.Object
             && permissions.TryGetProperty("kv"u8, out var keys) && keys.ValueKind == JsonValueKind.Object
-            ? new(role, Texts(keys, "read"), Texts(keys, "write"))
+            ? new(role, keys.Texts("read"), keys.Texts("write"))
             : new(role, [], []);
     }
 
@@ -141,10 +141,5 @@ public sealed class AuthApi(EtcdHttpClient http) : IAuthApi
         parent.TryGetProperty(list, out var found) && found.ValueKind == JsonValueKind.Array
             ? [.. found.EnumerateArray().Select(item => item.ValueKind == JsonValueKind.Object && item.TryGetProperty(name, out var named) ? named : item)
                 .Where(item => item.ValueKind == JsonValueKind.String).Select(item => item.GetString() ?? "")]
-            : [];
-
-    private static ImmutableArray<string> Texts(JsonElement parent, string name) =>
-        parent.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
-            ? [.. list.EnumerateArray().Where(text => text.ValueKind == JsonValueKind.String).Select(text => text.GetString() ?? "")]
             : [];
 }

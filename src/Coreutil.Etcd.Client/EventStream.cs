@@ -82,7 +82,8 @@ public sealed class EventStream(IKeysApi keys, TimeProvider time)
     {
         try
         {
-            var listed = await ListAsync(key, isRecursive, cancel) with { FollowsRestore = replaced.IsCancellationRequested };
+            var (root, index) = await keys.LookUpAsync(key, new(isRecursive, IsSorted: true), cancel);
+            var listed = new KeyChange.Listed(root, index) { FollowsRestore = replaced.IsCancellationRequested };
             var missed = MissedEvents.Since(listed.FollowsRestore ? 0 : next, listed.Root, seen);
             MissedEvents.Remember(seen, missed);
             return ([listed, .. missed.Select(happened => new KeyChange.Happened([happened]))], listed.Index + 1);
@@ -90,19 +91,6 @@ public sealed class EventStream(IKeysApi keys, TimeProvider time)
         catch (Exception unreachable) when (unreachable is EtcdUnavailableException or EtcdException or EtcdProtocolException)
         {
             return ([new KeyChange.Interrupted(unreachable)], next);
-        }
-    }
-
-    private async Task<KeyChange.Listed> ListAsync(string key, bool isRecursive, CancellationToken cancel)
-    {
-        try
-        {
-            var listed = await keys.GetAsync(key, new GetOptions(isRecursive, IsSorted: true), cancel);
-            return new(listed.Node, listed.EtcdIndex);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return new(null, missing.Error.Index);
         }
     }
 }

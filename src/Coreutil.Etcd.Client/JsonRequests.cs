@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
 
@@ -28,6 +29,12 @@ internal static class JsonRequests
             throw new EtcdProtocolException($"{EtcdHttpClient.Show(reply.Endpoint)} answered {request.PathAndQuery} with something else than an etcd does", malformed);
         }
     }
+
+    /// <summary>Returns the texts in a list of a reply, which may lack the list.</summary>
+    public static ImmutableArray<string> Texts(this JsonElement parent, string name) =>
+        parent.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
+            ? [.. list.EnumerateArray().Where(text => text.ValueKind == JsonValueKind.String).Select(text => text.GetString() ?? "")]
+            : [];
 
     /// <summary>The text of a 404 only repeats its status.</summary>
     private static EtcdApiException ToldByStatus(EtcdReply reply)

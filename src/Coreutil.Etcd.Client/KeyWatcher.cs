@@ -135,14 +135,8 @@ public sealed class KeyWatcher(IKeysApi keys, TimeProvider time)
     /// </summary>
     private async Task<KeyChange> ListAsync(string key, TimeSpan patience, CancellationToken cancel)
     {
-        try
-        {
-            var listed = await keys.GetAsync(key, new GetOptions(IsRecursive: !IsListingShort, IsSorted: true, IsQuorum: IsQuorum, Patience: patience), cancel);
-            return new KeyChange.Listed(listed.Node, listed.EtcdIndex);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return new KeyChange.Listed(null, missing.Error.Index);
-        }
+        var options = new GetOptions(IsRecursive: !IsListingShort, IsSorted: true, IsQuorum: IsQuorum, Patience: patience);
+        var (root, index) = await keys.LookUpAsync(key, options, cancel);
+        return new KeyChange.Listed(root, index);
     }
 }

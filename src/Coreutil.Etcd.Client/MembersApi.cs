@@ -80,18 +80,13 @@ public sealed class MembersApi(EtcdHttpClient http) : IMembersApi
     }
 
     private static Member Read(JsonElement member) =>
-        new(IdOf(Text(member, "id"u8)), Text(member, "name"u8), Texts(member, "peerURLs"u8), Texts(member, "clientURLs"u8));
+        new(IdOf(Text(member, "id"u8)), Text(member, "name"u8), member.Texts("peerURLs"), member.Texts("clientURLs"));
 
     private static ulong IdOf(string hex) =>
         ulong.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : throw new JsonException("a member without an ID");
 
     private static string Text(JsonElement parent, ReadOnlySpan<byte> name) =>
         parent.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() ?? "" : "";
-
-    private static ImmutableArray<string> Texts(JsonElement parent, ReadOnlySpan<byte> name) =>
-        parent.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
-            ? [.. list.EnumerateArray().Where(text => text.ValueKind == JsonValueKind.String).Select(text => text.GetString() ?? "")]
-            : [];
 
     private static string PeerUrls(ImmutableArray<string> urls) => EtcdJson.FormatObject(writer =>
     {

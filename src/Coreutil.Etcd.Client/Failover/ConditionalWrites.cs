@@ -38,7 +38,8 @@ public sealed class ConditionalWrites(IKeysApi inner) : ForwardingKeys(inner)
             }
             catch (Exception failure) when (IsOutdated(failure))
             {
-                index = await FindIndexAsync(key, cancel);
+                var (found, _) = await Inner.LookUpAsync(key, new(IsQuorum: true), cancel);
+                index = found?.ModifiedIndex ?? 0;
             }
         }
 
@@ -92,18 +93,6 @@ public sealed class ConditionalWrites(IKeysApi inner) : ForwardingKeys(inner)
         }
 
         return await Inner.DeleteAsync(key, options, cancel);
-    }
-
-    private async Task<ulong> FindIndexAsync(string key, CancellationToken cancel)
-    {
-        try
-        {
-            return (await Inner.GetAsync(key, new(IsQuorum: true), cancel)).Node.ModifiedIndex;
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return 0;
-        }
     }
 
     private void Remember(string key, ulong index)

@@ -155,12 +155,7 @@ public sealed class RetryingWrites(IKeysApi inner, EndpointChoice endpoints, Tim
     {
         try
         {
-            var read = await Inner.GetAsync(key, new(IsQuorum: true), cancel);
-            return (read.Node, read.EtcdIndex);
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return (null, missing.Error.Index);
+            return await Inner.LookUpAsync(key, new(IsQuorum: true), cancel);
         }
         catch (Exception failure) when (failure is EtcdException or EtcdUnavailableException)
         {

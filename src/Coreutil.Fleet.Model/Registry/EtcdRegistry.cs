@@ -323,16 +323,10 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     private async Task<ulong?> TrySetMachineAsync(MachineState machine, SetOptions options, CancellationToken cancel)
     {
-        try
-        {
-            return (await EchoAsync(keys.SetAsync(paths.MachineObject(machine.Id), RegistryJson.WriteMachine(machine), options, cancel), cancel))
-                .Node.ModifiedIndex;
-        }
-        catch (EtcdException refused) when (
-            refused.Error.Code is EtcdErrorCode.NodeExist or EtcdErrorCode.KeyNotFound or EtcdErrorCode.TestFailed)
-        {
-            return null;
-        }
+        string key = paths.MachineObject(machine.Id);
+        string value = RegistryJson.WriteMachine(machine);
+        ulong index = await SingleKeys.TryWriteAsync(() => EchoAsync(keys.SetAsync(key, value, options, cancel), cancel));
+        return index > 0 ? index : null;
     }
 
     private async Task<bool> TryDeleteAsync(string key, DeleteOptions options, CancellationToken cancel)

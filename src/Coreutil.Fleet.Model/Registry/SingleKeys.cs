@@ -10,17 +10,8 @@ public static class SingleKeys
     public static Task<KeyNode?> FindAsync(this IKeysApi keys, string key, CancellationToken cancel) =>
         keys.FindAsync(key, new(IsQuorum: true), cancel);
 
-    public static async Task<KeyNode?> FindAsync(this IKeysApi keys, string key, GetOptions options, CancellationToken cancel)
-    {
-        try
-        {
-            return (await keys.GetAsync(key, options, cancel)).Node;
-        }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound)
-        {
-            return null;
-        }
-    }
+    public static async Task<KeyNode?> FindAsync(this IKeysApi keys, string key, GetOptions options, CancellationToken cancel) =>
+        (await keys.LookUpAsync(key, options, cancel)).Node;
 
     /// <summary>Returns the newest state of all files below a directory.</summary>
     public static async Task<KeyNode[]> ListFilesAsync(this IKeysApi keys, string directory, CancellationToken cancel) =>
