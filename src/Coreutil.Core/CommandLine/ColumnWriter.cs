@@ -11,15 +11,17 @@ public static class ColumnWriter
 {
     private const int TabWidth = 8;
 
-    public static string Format(IReadOnlyList<IReadOnlyList<string>> rows)
+    /// <param name="filler">With a space, the widths are not rounded up.</param>
+    public static string Format(IReadOnlyList<IReadOnlyList<string>> rows, char filler = '\t')
     {
+        int step = filler == '\t' ? TabWidth : 1;
         int columns = rows.Count == 0 ? 0 : rows.Max(row => row.Count);
         int[] widths = new int[columns];
         foreach (var row in rows)
         {
             for (int column = 0; column < row.Count - 1; column++)
             {
-                int needed = (TextWidth.Of(row[column]) + 1 + TabWidth - 1) / TabWidth * TabWidth;
+                int needed = (TextWidth.Of(row[column]) + 1 + step - 1) / step * step;
                 widths[column] = Math.Max(widths[column], needed);
             }
         }
@@ -32,7 +34,7 @@ public static class ColumnWriter
                 text.Append(row[column]);
                 if (column < row.Count - 1)
                 {
-                    text.Append('\t', (widths[column] - TextWidth.Of(row[column]) + TabWidth - 1) / TabWidth);
+                    text.Append(filler, (widths[column] - TextWidth.Of(row[column]) + step - 1) / step);
                 }
             }
 

@@ -1,4 +1,4 @@
-using System.Text;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 
 namespace Coreutil.Applets.Unitctl;
@@ -11,28 +11,6 @@ internal static class SystemctlTable
     {
         IReadOnlyList<string>[] all = hasLegend ? [titles, .. rows] : [.. rows];
         string after = hasLegend ? ending : "";
-        return terminal is null ? Align(all) + after : terminal.Table(all, hasLegend) + terminal.Wrap(after);
-    }
-
-    private static string Align(IReadOnlyList<string>[] all)
-    {
-        int columns = all.Length == 0 ? 0 : all[0].Count;
-        int[] widths = [.. Enumerable.Range(0, columns).Select(column => all.Max(row => TextWidth.Of(row[column])))];
-        var text = new StringBuilder();
-        foreach (var row in all)
-        {
-            for (int column = 0; column < columns; column++)
-            {
-                text.Append(row[column]);
-                if (column < columns - 1)
-                {
-                    text.Append(' ', widths[column] - TextWidth.Of(row[column]) + 1);
-                }
-            }
-
-            text.Append('\n');
-        }
-
-        return text.ToString();
+        return terminal is null ? ColumnWriter.Format(all, filler: ' ') + after : terminal.Table(all, hasLegend) + terminal.Wrap(after);
     }
 }
