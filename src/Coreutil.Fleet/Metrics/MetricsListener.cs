@@ -13,21 +13,17 @@ namespace Coreutil.Fleet.Metrics;
 internal delegate Task<string> MetricsReader(TimeSpan patience, CancellationToken cancel);
 
 /// <summary>The socket of <c>metrics_listen</c>. It has a server of its own, so no request there can reach a handler of the API.</summary>
-internal sealed class MetricsListener : IAsyncDisposable
+internal static class MetricsListener
 {
     private const int MostConnections = 64;
     private static readonly TimeSpan _longestSilence = TimeSpan.FromSeconds(5);
-    private readonly HttpServer _server;
-
-    private MetricsListener(HttpServer server) => _server = server;
 
     /// <exception cref="FleetStartException">The port is busy, or this machine lacks the address.</exception>
-    public static async Task<MetricsListener> StartAsync(IPEndPoint endpoint, MetricsReader read, CancellationToken cancel)
+    public static async Task<HttpServer> StartAsync(IPEndPoint endpoint, MetricsReader read, CancellationToken cancel)
     {
         try
         {
-            var server = await HttpServer.StartAsync(kestrel => Configure(kestrel, endpoint), http => AnswerAsync(http, read), cancel);
-            return new(server);
+            return await HttpServer.StartAsync(kestrel => Configure(kestrel, endpoint), http => AnswerAsync(http, read), cancel);
         }
         catch (Exception failure) when (failure is IOException or SocketException)
         {
@@ -36,9 +32,6 @@ internal sealed class MetricsListener : IAsyncDisposable
                 $"cannot listen on {endpoint}: {reason}; choose another address with --metrics or metrics_listen", failure);
         }
     }
-
-    /// <summary>Stops at once, even if clients are connected.</summary>
-    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     private static void Configure(KestrelServerOptions kestrel, IPEndPoint endpoint)
     {

@@ -1,12 +1,13 @@
 using System.Net;
 using Coreutil.Fleet.Settings;
+using Coreutil.Http;
 
 namespace Coreutil.Fleet.Metrics;
 
 /// <summary>Keeps the listener for metrics at the wanted address, which may be unusable for a while. Not thread-safe.</summary>
 internal sealed class MetricsPort(IPEndPoint? wanted, MetricsReader read)
 {
-    private MetricsListener? _listener;
+    private HttpServer? _listener;
 
     public IPEndPoint? Wanted { get; private set; } = wanted;
 
