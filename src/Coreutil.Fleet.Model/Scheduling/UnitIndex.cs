@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -99,55 +100,5 @@ public sealed class UnitIndex
     {
         _names ??= new(_byName.Keys, StringComparer.Ordinal);
         return _names.GetViewBetween(beginning, beginning + char.MaxValue);
-    }
-
-    /// <summary>For each word of a setting, the names of the jobs that have it.</summary>
-    private sealed class Mentions
-    {
-        private readonly Dictionary<string, HashSet<string>> _names = new(StringComparer.Ordinal);
-
-        public bool IsEmpty => _names.Count == 0;
-
-        public IEnumerable<string> Of(string word) => _names.GetValueOrDefault(word) ?? Enumerable.Empty<string>();
-
-        /// <summary>Returns the jobs with a word that is a beginning of this text.</summary>
-        public List<string> OfBeginnings(string text)
-        {
-            var found = new List<string>();
-            var words = _names.GetAlternateLookup<ReadOnlySpan<char>>();
-            for (int length = 0; length <= text.Length; length++)
-            {
-                if (words.TryGetValue(text.AsSpan(0, length), out var names))
-                {
-                    found.AddRange(names);
-                }
-            }
-
-            return found;
-        }
-
-        public void Add(string name, IEnumerable<string> words)
-        {
-            foreach (string word in words)
-            {
-                if (!_names.TryGetValue(word, out var names))
-                {
-                    _names[word] = names = new(StringComparer.Ordinal);
-                }
-
-                names.Add(name);
-            }
-        }
-
-        public void Remove(string name, IEnumerable<string> words)
-        {
-            foreach (string word in words)
-            {
-                if (_names.TryGetValue(word, out var names) && names.Remove(name) && names.Count == 0)
-                {
-                    _names.Remove(word);
-                }
-            }
-        }
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Units;
 
 namespace Coreutil.Supervisor.Machine;
 
@@ -8,9 +9,9 @@ namespace Coreutil.Supervisor.Machine;
 public sealed class DependencyIndex
 {
     private readonly Dictionary<string, UnitDependencies> _known = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, HashSet<string>> _referring = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, HashSet<string>> _rivals = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, HashSet<string>> _ordered = new(StringComparer.Ordinal);
+    private readonly Mentions _referring = new();
+    private readonly Mentions _rivals = new();
+    private readonly Mentions _ordered = new();
 
     /// <summary>Called when a unit was loaded, or when its files were read again.</summary>
     public void Set(string unit, UnitDependencies dependencies)
@@ -19,15 +20,7 @@ public sealed class DependencyIndex
         _known[unit] = dependencies;
         foreach (var (index, names) in Entries(dependencies))
         {
-            foreach (string name in names)
-            {
-                if (!index.TryGetValue(name, out var naming))
-                {
-                    index[name] = naming = new(StringComparer.Ordinal);
-                }
-
-                naming.Add(unit);
-            }
+            index.Add(unit, names);
         }
     }
 
@@ -40,33 +33,27 @@ public sealed class DependencyIndex
 
         foreach (var (index, names) in Entries(dependencies))
         {
-            foreach (string name in names)
-            {
-                if (index.TryGetValue(name, out var naming) && naming.Remove(unit) && naming.Count == 0)
-                {
-                    index.Remove(name);
-                }
-            }
+            index.Remove(unit, names);
         }
     }
 
     /// <summary>Returns the units whose requirements, followers or triggers name <paramref name="unit"/> (<see cref="UnitDependencies.Referred"/>).</summary>
-    public IReadOnlyCollection<string> ReferringTo(string unit) => Look(_referring, unit);
+    public IReadOnlyCollection<string> ReferringTo(string unit) => _referring.Of(unit);
 
     /// <summary>Returns the units whose Conflicts= names <paramref name="unit"/>.</summary>
-    public IReadOnlyCollection<string> RivalsOf(string unit) => Look(_rivals, unit);
+    public IReadOnlyCollection<string> RivalsOf(string unit) => _rivals.Of(unit);
 
     /// <summary>Returns the units whose After= or Before= names <paramref name="unit"/>.</summary>
-    public IReadOnlyCollection<string> OrderedBy(string unit) => Look(_ordered, unit);
+    public IReadOnlyCollection<string> OrderedBy(string unit) => _ordered.Of(unit);
 
     /// <summary>Returns all units that name <paramref name="unit"/> in any list, with their dependencies.</summary>
-    public IncomingDependencies IncomingOf(string unit, Func<string, bool> counts) => new(
-        unit, [.. Look(_referring, unit).Concat(Look(_rivals, unit)).Concat(Look(_ordered, unit)).Distinct().Where(counts).Order(StringComparer.Ordinal).Select(name => (name, _known[name]))]);
+    public IncomingDependencies IncomingOf(string unit, Func<string, bool> counts)
+    {
+        var naming = ReferringTo(unit).Concat(RivalsOf(unit)).Concat(OrderedBy(unit)).Distinct().Where(counts);
+        return new(unit, [.. naming.Order(StringComparer.Ordinal).Select(name => (name, _known[name]))]);
+    }
 
-    private static IReadOnlyCollection<string> Look(Dictionary<string, HashSet<string>> index, string unit) =>
-        index.TryGetValue(unit, out var naming) ? naming : Array.Empty<string>();
-
-    private IEnumerable<(Dictionary<string, HashSet<string>> Index, IEnumerable<string> Names)> Entries(UnitDependencies dependencies) =>
+    private IEnumerable<(Mentions Index, IEnumerable<string> Names)> Entries(UnitDependencies dependencies) =>
         [(_referring, dependencies.Referred), (_rivals, dependencies.Conflicts), (_ordered, dependencies.After.Concat(dependencies.Before))];
 }
 
