@@ -85,14 +85,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     public async Task<UnitEntry?> FindUnitAsync(string name, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Get, $"units/{Uri.EscapeDataString(name)}", null, cancel);
-        if (reply.StatusCode == HttpStatusCode.NotFound)
-        {
-            return null;
-        }
-
-        await EnsureSuccessAsync(reply, cancel);
-        using var document = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
-        return ReadUnit(document.RootElement);
+        return await IsFoundAsync(reply, cancel) ? await ReadJsonAsync(reply, ReadUnit, cancel) : null;
     }
 
     public async Task PutUnitAsync(string name, string desiredState, ImmutableArray<UnitOption>? options, CancellationToken cancel)
@@ -106,25 +99,13 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     public async Task<bool> StopLoadedAsync(string name, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Post, $"x-units/{Uri.EscapeDataString(name)}/stop", null, cancel);
-        if (reply.StatusCode == HttpStatusCode.NotFound)
-        {
-            return false;
-        }
-
-        await EnsureSuccessAsync(reply, cancel);
-        return true;
+        return await IsFoundAsync(reply, cancel);
     }
 
     public async Task<bool> DeleteUnitAsync(string name, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Delete, $"units/{Uri.EscapeDataString(name)}", null, cancel);
-        if (reply.StatusCode == HttpStatusCode.NotFound)
-        {
-            return false;
-        }
-
-        await EnsureSuccessAsync(reply, cancel);
-        return true;
+        return await IsFoundAsync(reply, cancel);
     }
 
     public async Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel)
@@ -167,13 +148,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     public async Task<Departure?> FindDepartureAsync(string name, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Get, $"x-units/{Uri.EscapeDataString(name)}/departure", null, cancel);
-        if (reply.StatusCode == HttpStatusCode.NotFound)
-        {
-            return null;
-        }
-
-        await EnsureSuccessAsync(reply, cancel);
-        return RegistryJson.ReadDeparture(await reply.Content.ReadAsStringAsync(cancel));
+        return await IsFoundAsync(reply, cancel) ? RegistryJson.ReadDeparture(await reply.Content.ReadAsStringAsync(cancel)) : null;
     }
 
     public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
@@ -185,13 +160,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     public async Task<PlacementReport?> ExplainAsync(string name, CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Get, $"x-units/{Uri.EscapeDataString(name)}/why", null, cancel);
-        if (!await IsOfferedAsync(reply, cancel))
-        {
-            return null;
-        }
-
-        using var document = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
-        return FleetJson.ReadReport(document.RootElement);
+        return await IsOfferedAsync(reply, cancel) ? await ReadJsonAsync(reply, FleetJson.ReadReport, cancel) : null;
     }
 
     public async Task<ClusterOverview?> ReadOverviewAsync(CancellationToken cancel)
@@ -210,13 +179,7 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     public async Task<AbsenceReport?> FindAbsencesAsync(CancellationToken cancel)
     {
         using var reply = await SendAsync(HttpMethod.Get, "x-absences", null, cancel);
-        if (!await IsOfferedAsync(reply, cancel))
-        {
-            return null;
-        }
-
-        using var document = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
-        return FleetJson.ReadAbsences(document.RootElement);
+        return await IsOfferedAsync(reply, cancel) ? await ReadJsonAsync(reply, FleetJson.ReadAbsences, cancel) : null;
     }
 
     public async Task<bool> ForgetMachineAsync(string machineId, CancellationToken cancel)
@@ -268,6 +231,23 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
 
         await EnsureSuccessAsync(reply, cancel);
         return true;
+    }
+
+    private static async Task<bool> IsFoundAsync(HttpResponseMessage reply, CancellationToken cancel)
+    {
+        if (reply.StatusCode == HttpStatusCode.NotFound)
+        {
+            return false;
+        }
+
+        await EnsureSuccessAsync(reply, cancel);
+        return true;
+    }
+
+    private static async Task<T> ReadJsonAsync<T>(HttpResponseMessage reply, Func<JsonElement, T> read, CancellationToken cancel)
+    {
+        using var document = JsonDocument.Parse(await reply.Content.ReadAsByteArrayAsync(cancel));
+        return read(document.RootElement);
     }
 
     /// <summary>Reads all pages of a list.</summary>
