@@ -13,9 +13,6 @@ internal sealed record NumberLiteral(string Text)
 
     public Complex? Complex { get; init; }
 
-    /// <summary>True if the value fits only into an unsigned 64-bit integer. Such a constant can be parsed, but its use fails.</summary>
-    public bool IsBeyondInt { get; init; }
-
     private bool LooksLikeFloat => Text.AsSpan().ContainsAny(".eEpP") && !IsHexadecimalInteger && Text[0] != '\'';
 
     private bool IsHexadecimalInteger => Text.Contains('x', StringComparison.OrdinalIgnoreCase) && !Text.AsSpan().ContainsAny("pP");
@@ -62,9 +59,10 @@ internal sealed record NumberLiteral(string Text)
                 return (new NumberLiteral(text) { Int = (long)big, Float = (double)big }, "");
             }
 
+            // A value that fits only into an unsigned 64-bit integer can be parsed, but its use fails.
             if (big > 0 && big <= ulong.MaxValue && text[0] != '+')
             {
-                return (new NumberLiteral(text) { Float = (double)big, IsBeyondInt = true }, "");
+                return (new NumberLiteral(text) { Float = (double)big }, "");
             }
         }
 

@@ -138,11 +138,6 @@ public sealed record ServiceSettings
     public ExitStatusSet RestartPreventStatuses { get; init; } = ExitStatusSet.Empty;
 
     public ExitStatusSet RestartForceStatuses { get; init; } = ExitStatusSet.Empty;
-
-    public int StartLimitBurst { get; init; } = 5;
-
-    /// <summary>Zero disables the limit.</summary>
-    public TimeSpan StartLimitInterval { get; init; } = TimeSpan.FromSeconds(10);
 }
 
 /// <summary>A set of exit codes and signals, as in SuccessExitStatus=.</summary>

@@ -18,14 +18,13 @@ public sealed class DeviceUnit : SupervisedUnit
     private readonly TriggerHost _host;
     private readonly string _path;
     private readonly OneShotTimer _timer;
-    private DateTimeOffset _changedAt;
     private bool _isThere;
     private JobResult? _given;
 
     public DeviceUnit(string name, string path, TriggerHost host)
         : base(new UnitDefinition { Name = name, Description = path, StartLimitInterval = TimeSpan.Zero })
     {
-        (_host, _path, _changedAt, _isThere) = (host, path, host.Time.GetUtcNow(), Path.Exists(path));
+        (_host, _path, _isThere) = (host, path, Path.Exists(path));
         _timer = new(host.Time, host.Post, GiveUp);
     }
 
@@ -35,8 +34,6 @@ public sealed class DeviceUnit : SupervisedUnit
         && (path.StartsWith("/dev/", StringComparison.Ordinal) || path.StartsWith("/sys/", StringComparison.Ordinal)) ? path : null;
 
     public override UnitState State => new("loaded", _isThere ? "active" : "inactive", _isThere ? "plugged" : "dead");
-
-    public override DateTimeOffset ChangedAt => _changedAt;
 
     public override bool BelongsToHost => true;
 
@@ -50,7 +47,7 @@ public sealed class DeviceUnit : SupervisedUnit
         if (Path.Exists(_path) != _isThere)
         {
             _timer.Arm(null);
-            (_isThere, _changedAt) = (!_isThere, Now);
+            _isThere = !_isThere;
             NotePassage(State);
         }
     }

@@ -51,8 +51,6 @@ public abstract partial class ProcessUnit : SupervisedUnit
         ? new(Definition.LoadState, "inactive", "dead")
         : new(Definition.LoadState, ServiceNames.ActiveState(_machine.State, _machine.Settings.Type), SubStateOf(_machine.State));
 
-    public override DateTimeOffset ChangedAt => _machine.ChangedAt;
-
     public override ServiceResult Result => _machine.Result;
 
     /// <summary>True while the unit has processes. A stop may leave some (KillMode=process), and the unit is remembered as long as they live.</summary>

@@ -49,8 +49,6 @@ public abstract class SupervisedUnit(UnitDefinition definition)
     /// <summary>The states that the unit passed through and that were not reported yet. Clients that follow every step get each of them.</summary>
     public Queue<UnitState> Passages { get; } = new();
 
-    public abstract DateTimeOffset ChangedAt { get; }
-
     public virtual ServiceResult Result => ServiceResult.Success;
 
     public bool IsActive => State.Activity.IsUp();
@@ -296,13 +294,10 @@ public abstract class SupervisedUnit(UnitDefinition definition)
 public sealed class PassiveUnit(UnitDefinition definition, TimeProvider time, bool isActive = false) : SupervisedUnit(definition)
 {
     private bool _isActive = isActive;
-    private DateTimeOffset _changedAt = time.GetUtcNow();
 
     public override UnitState State => Definition.LoadError is not null && !_isActive
         ? new(Definition.LoadState, "inactive", "dead")
         : new("loaded", _isActive ? "active" : "inactive", _isActive ? "active" : "dead");
-
-    public override DateTimeOffset ChangedAt => _changedAt;
 
     public override void Stop(bool isRestart) => Set(false);
 
@@ -320,7 +315,7 @@ public sealed class PassiveUnit(UnitDefinition definition, TimeProvider time, bo
     {
         if (_isActive != isActive)
         {
-            (_isActive, _changedAt) = (isActive, Now);
+            _isActive = isActive;
             NotePassage(State);
         }
     }
@@ -332,7 +327,6 @@ public sealed class PassiveUnit(UnitDefinition definition, TimeProvider time, bo
 public sealed class StandInUnit(UnitDefinition definition, TimeProvider time) : SupervisedUnit(definition)
 {
     private bool? _answers;
-    private DateTimeOffset _changedAt = time.GetUtcNow();
 
     public override UnitState State => new(
         "loaded",
@@ -353,15 +347,13 @@ public sealed class StandInUnit(UnitDefinition definition, TimeProvider time) : 
             false => "dead",
         });
 
-    public override DateTimeOffset ChangedAt => _changedAt;
-
     public override bool BelongsToHost => true;
 
     public void Observe(bool answers)
     {
         if (answers != _answers)
         {
-            (_answers, _changedAt) = (answers, Now);
+            _answers = answers;
             NotePassage(State);
         }
     }

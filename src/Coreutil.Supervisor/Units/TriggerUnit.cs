@@ -67,8 +67,6 @@ public abstract class TriggerUnit(UnitDefinition definition, TriggerHost host) :
             _ => "active",
         }, NameOf(_sub));
 
-    public override DateTimeOffset ChangedAt => _changedAt;
-
     public override ServiceResult Result => _result;
 
     /// <summary>Called when the state of the triggered unit has changed.</summary>

@@ -15,7 +15,6 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
     /// <summary>A backup leaves this time to a start or a deployment. A unit that stays ill needs its backup all the more.</summary>
     private static readonly TimeSpan _startGrace = TimeSpan.FromMinutes(10);
 
-    private readonly DataRules _rules = new(state);
     private readonly DataIdentities _identities = new(state);
     private readonly DataPlanner _planner = new(state, now);
     private readonly HashSet<string> _busyMachines = [.. state.DataRuns.SelectMany(run => run.Steps).Select(step => step.Machine)];

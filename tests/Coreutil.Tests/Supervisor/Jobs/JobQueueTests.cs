@@ -343,8 +343,6 @@ public sealed class JobQueueTests
 
         public override UnitState State => new("loaded", _state, "");
 
-        public override DateTimeOffset ChangedAt => default;
-
         protected override DateTimeOffset Now => DateTimeOffset.UnixEpoch;
 
         public void Become(string state)
