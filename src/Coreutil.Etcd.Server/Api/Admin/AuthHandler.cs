@@ -38,48 +38,26 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         _ => Reply.NotFoundAsync(context),
     };
 
-    private async Task SwitchAsync(HttpContext context)
+    private Task SwitchAsync(HttpContext context) => Reply.ByMethodAsync(
+        context,
+        ("GET", () => ShowSwitchAsync(context)),
+        ("PUT", () => ChangeAsync(context, () => auth.EnableAsync(context.RequestAborted))),
+        ("DELETE", () => ChangeAsync(context, () => auth.DisableAsync(context.RequestAborted))));
+
+    /// <summary>Everybody may read whether authentication is on.</summary>
+    private Task ShowSwitchAsync(HttpContext context)
     {
-        if (!IsAllowedMethod(context, "GET", "PUT", "DELETE"))
-        {
-            await Reply.MethodNotAllowedAsync(context, "GET,PUT,DELETE");
-            return;
-        }
-
-        // Everybody may read whether authentication is on.
-        if (context.Request.Method != "GET" && !await BeginAsync(context))
-        {
-            return;
-        }
-
         Identify(context);
-        if (context.Request.Method == "GET")
+        return SendAsync(context, StatusCodes.Status200OK, writer =>
         {
-            await SendAsync(context, StatusCodes.Status200OK, writer =>
-            {
-                writer.WriteStartObject();
-                writer.WriteBoolean("enabled"u8, auth.IsEnabled);
-                writer.WriteEndObject();
-            });
-            return;
-        }
-
-        await DoneAsync(context, context.Request.Method == "PUT"
-            ? await auth.EnableAsync(context.RequestAborted)
-            : await auth.DisableAsync(context.RequestAborted));
+            writer.WriteStartObject();
+            writer.WriteBoolean("enabled"u8, auth.IsEnabled);
+            writer.WriteEndObject();
+        });
     }
 
-    private async Task ListAsync(HttpContext context, Action<Utf8JsonWriter> write)
-    {
-        if (!IsAllowedMethod(context, "GET"))
-        {
-            await Reply.MethodNotAllowedAsync(context, "GET");
-        }
-        else if (await BeginAsync(context))
-        {
-            await SendAsync(context, StatusCodes.Status200OK, write);
-        }
-    }
+    private Task ListAsync(HttpContext context, Action<Utf8JsonWriter> write) =>
+        Reply.ByMethodAsync(context, ("GET", () => AsRootAsync(context, () => SendAsync(context, StatusCodes.Status200OK, write))));
 
     private Task UserAsync(HttpContext context, string name) => ItemAsync(
         context, () => ShowUserAsync(context, name), () => PutUserAsync(context, name), () => auth.DeleteUserAsync(name, context.RequestAborted));
@@ -87,32 +65,11 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
     private Task RoleAsync(HttpContext context, string name) => ItemAsync(
         context, () => ShowRoleAsync(context, name), () => PutRoleAsync(context, name), () => auth.DeleteRoleAsync(name, context.RequestAborted));
 
-    private async Task ItemAsync(HttpContext context, Func<Task> show, Func<Task> put, Func<Task<AuthRefusal?>> delete)
-    {
-        if (!IsAllowedMethod(context, "GET", "PUT", "DELETE"))
-        {
-            await Reply.MethodNotAllowedAsync(context, "GET,PUT,DELETE");
-            return;
-        }
-
-        if (!await BeginAsync(context))
-        {
-            return;
-        }
-
-        switch (context.Request.Method)
-        {
-            case "DELETE":
-                await DoneAsync(context, await delete());
-                break;
-            case "PUT":
-                await put();
-                break;
-            default:
-                await show();
-                break;
-        }
-    }
+    private Task ItemAsync(HttpContext context, Func<Task> show, Func<Task> put, Func<Task<AuthRefusal?>> delete) => Reply.ByMethodAsync(
+        context,
+        ("GET", () => AsRootAsync(context, show)),
+        ("PUT", () => AsRootAsync(context, put)),
+        ("DELETE", () => ChangeAsync(context, delete)));
 
     private Task ShowUserAsync(HttpContext context, string name)
     {
@@ -226,18 +183,17 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         }
     }
 
-    private static bool IsAllowedMethod(HttpContext context, params string[] methods) => methods.Contains(context.Request.Method);
+    private Task ChangeAsync(HttpContext context, Func<Task<AuthRefusal?>> change) =>
+        AsRootAsync(context, async () => await DoneAsync(context, await change()));
 
     /// <summary>Lets only root continue. Other clients do not even get the cluster's id.</summary>
-    private async Task<bool> BeginAsync(HttpContext context)
+    private async Task AsRootAsync(HttpContext context, Func<Task> answer)
     {
-        if (!await Administration.MayAsync(context, access))
+        if (await Administration.MayAsync(context, access))
         {
-            return false;
+            Identify(context);
+            await answer();
         }
-
-        Identify(context);
-        return true;
     }
 
     private void Identify(HttpContext context) => context.Response.Headers["X-Etcd-Cluster-Id"] = member.ClusterIdText;
