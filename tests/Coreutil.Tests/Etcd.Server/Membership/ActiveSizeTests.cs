@@ -39,6 +39,9 @@ public sealed class ActiveSizeTests : IAsyncLifetime
         await _port.Member.ReceiveAsync(LoopMember.Heartbeat(LoopMember.Second, _port.Member.Loop.Term + 1));
         await LookAsync(times: 1);
         await LeadAsync();
+
+        // A new leader refuses to change the members until it has applied an entry of its own.
+        await _port.Member.Propose(_config.ToCommand(_port.Member.Time.GetUtcNow()));
         await LookAsync(times: 4);
         Assert.Equal(2, Members);
         await LookAsync(times: 1);
