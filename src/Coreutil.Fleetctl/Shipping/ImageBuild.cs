@@ -3,13 +3,14 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Loading;
 
 namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>Builds an image with the engine beside fleetctl, and shows that engine's output.</summary>
-internal sealed class ImageBuild(BuildFile file, AppletContext context)
+internal sealed class ImageBuild(BuildFile file, IFilesApi? cluster, AppletContext context)
 {
     /// <summary>The folder in which <c>import</c> leaves the values of secrets.</summary>
     public const string SecretsFolder = "fleet-secrets";
@@ -37,7 +38,7 @@ internal sealed class ImageBuild(BuildFile file, AppletContext context)
         {
             var facts = await ImageFacts.ReadAsync(client, own, cancel)
                 ?? throw new IOException($"the builder has not given the image to {client.Engine}: add PodmanArgs=--load");
-            return await new LocalImage(name, client, facts).SaveAsync(architecture ?? facts.Architecture, context, cancel);
+            return await new LocalImage(name, client, facts).SaveAsync(architecture ?? facts.Architecture, cluster, context, cancel);
         }
         finally
         {

@@ -130,7 +130,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     {
         var local = _local[name] = _local.GetValueOrDefault(name) ?? await LocalImage.FindAsync(name, Engines, cancel);
         var key = ($"{name}", Architecture: local.ChooseArchitecture(architectures));
-        return _saved[key] = _saved.GetValueOrDefault(key) ?? await local.SaveAsync(key.Architecture, context, cancel);
+        return _saved[key] = _saved.GetValueOrDefault(key) ?? await local.SaveAsync(key.Architecture, api.Files, context, cancel);
     }
 
     private async Task<SavedImage> BuildAsync(ImageName name, BuildFile build, string[] architectures, CancellationToken cancel)
@@ -141,8 +141,8 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         }
 
         var key = (build.Name, Architecture: architectures.FirstOrDefault());
-        return _saved[key] =
-            _saved.GetValueOrDefault(key) ?? await new ImageBuild(build, context).RunAsync(name, key.Architecture, Engines, cancel);
+        var builder = new ImageBuild(build, api.Files, context);
+        return _saved[key] = _saved.GetValueOrDefault(key) ?? await builder.RunAsync(name, key.Architecture, Engines, cancel);
     }
 
     /// <summary>A file with <c>ImageVolumes=</c> has made its choice.</summary>

@@ -2,6 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleetctl.Shipping;
 
@@ -46,7 +47,32 @@ internal sealed class LocalImage(ImageName name, EngineClient client, ImageFacts
 
     /// <summary>If the image lacks the architecture, the result has another one, which fleetd then refuses by its name.</summary>
     /// <exception cref="IOException">The engine cannot save the image, or it cannot be kept.</exception>
-    public async Task<SavedImage> SaveAsync(string architecture, AppletContext context, CancellationToken cancel)
+    public async Task<SavedImage> SaveAsync(string architecture, IFilesApi? cluster, AppletContext context, CancellationToken cancel)
+    {
+        // Outside containerd's store, the ID is the checksum of the configuration. Any other ID is no upload, so the guess is harmless.
+        var described = new ExportSummary([.. facts.Layers.Prepend(facts.Id).Select(digest => digest.Split(':')[^1])], facts.Volumes);
+        var cache = new ExportCache(context);
+        string key = $"{facts.Id}/{architecture}";
+        var expected = cache.Find(key) ?? (architecture == facts.Architecture ? described : null);
+        var saved = CreateEmpty();
+        if (expected is not null && await saved.TryFindInClusterAsync(expected, cancel))
+        {
+            return saved;
+        }
+
+        saved = await ExportAsync(architecture, CreateEmpty, cancel);
+        string[] sums = [.. saved.Parts.Select(part => part.Sum)];
+        if (saved.Configuration.Architecture == architecture && !sums.SequenceEqual(expected?.Sums ?? []))
+        {
+            cache.Add(key, new(sums, saved.Configuration.Volumes));
+        }
+
+        return saved;
+
+        SavedImage CreateEmpty() => new($"{name}", architecture, cluster, context);
+    }
+
+    private async Task<SavedImage> ExportAsync(string architecture, Func<SavedImage> createEmpty, CancellationToken cancel)
     {
         if (client.Engine == ContainerEngine.Docker)
         {
@@ -72,7 +98,7 @@ internal sealed class LocalImage(ImageName name, EngineClient client, ImageFacts
 
         async Task<SavedImage> SaveWithAsync(params string[] flags)
         {
-            var saved = new SavedImage($"{name}", architecture, context);
+            var saved = createEmpty();
             try
             {
                 await client.ForTransfer().RunAsync(

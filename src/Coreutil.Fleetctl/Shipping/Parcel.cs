@@ -10,7 +10,8 @@ namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>The bytes to upload for one file, for the archive of a directory, or for one layer of an image.</summary>
 /// <param name="label">The path or the image, as the unit file has it.</param>
-public sealed class Parcel(string label, FileStream content) : IDisposable
+/// <param name="content">Null if the members have it, so that it was not kept.</param>
+public sealed class Parcel(string label, string sum, FileStream? content) : IDisposable
 {
     private const int MostNamed = 5;
 
@@ -23,11 +24,11 @@ public sealed class Parcel(string label, FileStream content) : IDisposable
 
     public string Label => label;
 
-    public FileStream Content => content;
+    public FileStream Content => content ?? throw new UploadException("the members have lost a layer during this command: try it again");
 
-    public string Sum { get; } = Convert.ToHexStringLower(SHA256.HashData(content));
+    public string Sum => sum;
 
-    public long Length { get; } = content.Position;
+    public long Length { get; } = content?.Position ?? 0;
 
     public static Parcel OfFile(string label, string path, AppletContext context)
     {
@@ -58,7 +59,7 @@ public sealed class Parcel(string label, FileStream content) : IDisposable
             context.Error.WriteLine($"WARNING: {label} is {ForMac}. Build it for Linux.");
         }
 
-        return new(label, file);
+        return new(label, Convert.ToHexStringLower(SHA256.HashData(file)), file);
     }
 
     public static Parcel OfDirectory(string label, SourceTree tree, AppletContext context, CancellationToken cancel)
@@ -81,14 +82,34 @@ public sealed class Parcel(string label, FileStream content) : IDisposable
         return parcel;
     }
 
-    public static Parcel OfWritten(string label, Action<Stream> write, AppletContext context)
+    public static Parcel OfWritten(string label, Action<Stream> write, AppletContext context) => Create(label, context, archive =>
+    {
+        write(archive);
+        archive.Position = 0;
+        return SHA256.HashData(archive);
+    });
+
+    /// <summary>Hashes while it copies, so that the source works meanwhile.</summary>
+    public static Parcel OfStream(string label, Stream source, AppletContext context) => Create(label, context, copy =>
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        byte[] buffer = new byte[64 * 1024];
+        for (int count; (count = source.Read(buffer)) > 0;)
+        {
+            hash.AppendData(buffer, 0, count);
+            copy.Write(buffer, 0, count);
+        }
+
+        return hash.GetCurrentHash();
+    });
+
+    /// <param name="fill">Returns the checksum, and leaves the file at its end.</param>
+    private static Parcel Create(string label, AppletContext context, Func<Stream, byte[]> fill)
     {
         var archive = CreateTemporary(context);
         try
         {
-            write(archive);
-            archive.Position = 0;
-            return new(label, archive);
+            return new(label, Convert.ToHexStringLower(fill(archive)), archive);
         }
         catch (IOException failure) when (failure.Message.Contains(archive.Name, StringComparison.Ordinal))
         {
@@ -105,7 +126,7 @@ public sealed class Parcel(string label, FileStream content) : IDisposable
     public static string Describe(string work, long done, long all) =>
         PlainText.Of($"{work}: {Resources.Size(done)} of {Resources.Size(all)}");
 
-    public void Dispose() => content.Dispose();
+    public void Dispose() => content?.Dispose();
 
     private static void Tell(AppletContext context, string what, List<string> names, string advice, int most = MostNamed)
     {

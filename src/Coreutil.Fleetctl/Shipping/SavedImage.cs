@@ -2,14 +2,17 @@ using System.Formats.Tar;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>The files in an archive of <c>docker save</c> or <c>podman save</c>. All their formats have a manifest.json.</summary>
 /// <param name="architecture">Chooses among the platforms, if the archive has several.</param>
-internal sealed class SavedImage(string name, string architecture, AppletContext context) : IDisposable
+/// <param name="cluster">No large file that it has is kept here.</param>
+internal sealed class SavedImage(string name, string architecture, IFilesApi? cluster, AppletContext context) : IDisposable
 {
     private readonly Dictionary<string, Parcel> _files = new(StringComparer.Ordinal);
 
@@ -20,6 +23,22 @@ internal sealed class SavedImage(string name, string architecture, AppletContext
     public Parcel[] Parts { get; private set; } = [];
 
     public ImageConfig Configuration { get; private set; } = new("", [], []);
+
+    /// <summary>Returns true if the cluster has all parts, so that no archive is needed.</summary>
+    public async Task<bool> TryFindInClusterAsync(ExportSummary expected, CancellationToken cancel)
+    {
+        foreach (string sum in expected.Sums)
+        {
+            if (!await IsInClusterAsync(sum, cancel))
+            {
+                return false;
+            }
+        }
+
+        Parts = [.. expected.Sums.Select(sum => new Parcel(name, sum, content: null))];
+        Configuration = new(architecture, Layers: [], expected.Volumes);
+        return true;
+    }
 
     /// <exception cref="IOException">The archive is incomplete, or cannot be kept.</exception>
     public async Task ReadAsync(Stream archive, CancellationToken cancel)
@@ -80,9 +99,56 @@ internal sealed class SavedImage(string name, string architecture, AppletContext
             }
             else if (entry.DataStream is { } content && !_files.ContainsKey(path))
             {
-                _files[path] = Parcel.OfWritten(name, content.CopyTo, context);
+                _files[path] = await ReadEntryAsync(path, content, cancel);
                 done += entry.Length;
             }
+        }
+    }
+
+    /// <summary>A small file is always kept, because it may describe the others.</summary>
+    private async Task<Parcel> ReadEntryAsync(string path, Stream content, CancellationToken cancel)
+    {
+        if (content.Length <= ImageConfig.LargestJson)
+        {
+            return Parcel.OfStream(name, content, context);
+        }
+
+        // Podman and Docker name a layer by its checksum. Before Docker 25, a layer's folder is named by a hash that includes the checksum.
+        bool isInFolder = path.Split('/') is ["", { Length: FetchItem.SumDigits }, "layer.tar"];
+        var cache = new ExportCache(context);
+        string? known = isInFolder ? cache.Find(path)?.Sums[0] : Path.GetFileNameWithoutExtension(path);
+        if (known is { Length: FetchItem.SumDigits } && await IsInClusterAsync(known, cancel))
+        {
+            // TarReader would skip it in steps of 4 KiB.
+            await content.CopyToAsync(Stream.Null, cancel);
+            return new(name, known, content: null);
+        }
+
+        var file = Parcel.OfStream(name, content, context);
+        if (known is null)
+        {
+            cache.Add(path, new([file.Sum], Volumes: []));
+        }
+
+        if (file.Sum == known || !await IsInClusterAsync(file.Sum, cancel))
+        {
+            return file;
+        }
+
+        file.Dispose();
+        return new(name, file.Sum, content: null);
+    }
+
+    /// <summary>A refusal counts as no. A dry run needs no right to files, and an upload will name the cause.</summary>
+    private async Task<bool> IsInClusterAsync(string sum, CancellationToken cancel)
+    {
+        try
+        {
+            return cluster is not null && await cluster.ReplicateAsync(sum, cancel);
+        }
+        catch (Exception refusal) when (refusal is UploadException or FleetApiException)
+        {
+            return false;
         }
     }
 

@@ -19,6 +19,11 @@ public sealed class ImageLayerTests
         printf '%s\n' [X-Fleet] Global=true >>web.container
         """;
 
+    private const string DeployWithoutExport = """
+        printf '#!/bin/sh\n[ $1 != save ] && exec /usr/bin/docker "$@"' | install -D /dev/stdin /strict/docker
+        PATH=/strict:$PATH fleetctl deploy --wait 0s /app/web.container 2>&1 | grep 'Nothing to do'
+        """;
+
     // The image has this machine's platform and s390x. It prints the digest of the configuration for s390x.
     private const string TwoPlatforms = """
         set -e; cd $(mktemp -d); mkdir -p blobs/sha256
@@ -66,6 +71,7 @@ public sealed class ImageLayerTests
         Assert.All(await DeployAsync(member, workers, version: 1), received => Assert.InRange(received, BaseBytes, 2 * BaseBytes));
         Assert.All(await DeployAsync(member, workers, version: 2), received => Assert.InRange(received, 0, BaseBytes / 4));
         await Task.WhenAll(workers.Select(CheckWholeWithoutOldVersionAsync));
+        await member.ShellAsync(DeployWithoutExport);
 
         string config = await member.ShellAsync(TwoPlatforms);
         await member.ShellAsync($"WORKER={await workers[0].ShellAsync("cat /etc/machine-id")}{SubmitForOtherProcessor}");

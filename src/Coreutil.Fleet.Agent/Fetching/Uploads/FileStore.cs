@@ -12,6 +12,9 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
 {
     private const string Unfinished = ".part";
 
+    /// <summary>A check lasts a minute for each MiB, because each deployment would otherwise read all unchanged layers again.</summary>
+    private const int BytesPerTrust = 1 << 20;
+
     /// <summary>One deployment asks for a file several times.</summary>
     private static readonly TimeSpan _trust = TimeSpan.FromMinutes(1);
 
@@ -20,7 +23,7 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
     // The lock also guards each change of a name. The uses are not kept on the disk, so a wrong date cannot remove a file.
     private readonly Lock _lock = new();
     private readonly Dictionary<string, long> _uses = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, (long Stamp, DateTime Written)> _checks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (long Stamp, DateTime Written, TimeSpan Trust)> _checks = new(StringComparer.Ordinal);
 
     internal DiskSpace Space { get; init; } = new();
 
@@ -96,6 +99,15 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
 
     internal FileStream Open(string sum)
     {
+        lock (_lock)
+        {
+            // The reader may find damage, which the next deployment must then repair.
+            if (_checks.TryGetValue(sum, out var check))
+            {
+                _checks[sum] = check with { Trust = _trust };
+            }
+        }
+
         try
         {
             return File.OpenRead(PathOf(sum));
@@ -143,10 +155,11 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
         return time.GetElapsedTime(_uses[sum]);
     }
 
-    private void NoteCheck(string sum) => _checks[sum] = (time.GetTimestamp(), File.GetLastWriteTimeUtc(PathOf(sum)));
+    private void NoteCheck(string sum) =>
+        _checks[sum] = (time.GetTimestamp(), File.GetLastWriteTimeUtc(PathOf(sum)), _trust * (1 + (FindLength(sum) ?? 0) / BytesPerTrust));
 
     private bool IsTrusted(string sum) => _checks.TryGetValue(sum, out var check)
-        && time.GetElapsedTime(check.Stamp) < _trust
+        && time.GetElapsedTime(check.Stamp) < check.Trust
         && check.Written == File.GetLastWriteTimeUtc(PathOf(sum));
 
     private async Task<bool> IsWholeAsync(string sum, CancellationToken cancel)

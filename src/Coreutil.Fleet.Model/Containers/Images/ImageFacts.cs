@@ -9,6 +9,9 @@ namespace Coreutil.Fleet.Containers.Images;
 /// <param name="Volumes">The directories that it declares for its data.</param>
 public sealed record ImageFacts(string Id, string Architecture, DateTimeOffset Tagged, string[] Digests, string[] Volumes)
 {
+    /// <summary>The digests of the uncompressed layers, from the bottom.</summary>
+    public string[] Layers { get; init; } = [];
+
     /// <summary>Docker 28 describes an image without its configuration if containerd's store lacks one of its files.</summary>
     public bool IsWhole => Architecture.Length > 0;
 
@@ -40,7 +43,10 @@ public sealed record ImageFacts(string Id, string Architecture, DateTimeOffset T
         Find(image, "Architecture")?.GetString() ?? "",
         ReadTime(Find(Find(image, "Metadata"), "LastTagTime")) ?? ReadTime(Find(image, "Created")) ?? default,
         [.. Find(image, "RepoDigests")?.EnumerateArray().Select(name => $"{name}") ?? []],
-        [.. Find(Find(image, "Config"), "Volumes")?.EnumerateObject().Select(volume => volume.Name) ?? []]);
+        [.. Find(Find(image, "Config"), "Volumes")?.EnumerateObject().Select(volume => volume.Name) ?? []])
+    {
+        Layers = [.. Find(Find(image, "RootFS"), "Layers")?.EnumerateArray().Select(layer => $"{layer}") ?? []],
+    };
 
     /// <summary>Docker writes the year 1 for an unknown time.</summary>
     private static DateTimeOffset? ReadTime(JsonElement? text) =>

@@ -73,7 +73,7 @@ public sealed class ImagesTests
         }
 
         archive.Position = 0;
-        using var saved = new SavedImage("web", "amd64", Silent);
+        using var saved = new SavedImage("web", "amd64", cluster: null, Silent);
         var failure = await Record.ExceptionAsync(() => saved.ReadAsync(archive, Cancel));
         Assert.Contains(refusal ?? "3 parts", failure?.Message ?? $"{saved.Parts.Length} parts", StringComparison.Ordinal);
     }
@@ -97,7 +97,7 @@ public sealed class ImagesTests
         var local = OnArm64(Docker26);
 
         string chosen = local.ChooseArchitecture(machines.Split(' ', StringSplitOptions.RemoveEmptyEntries));
-        using var saved = await local.SaveAsync(chosen, Silent, Cancel);
+        using var saved = await local.SaveAsync(chosen, cluster: null, Silent, Cancel);
         Assert.Equal(expected, saved.Configuration.Architecture);
     }
 
@@ -106,7 +106,7 @@ public sealed class ImagesTests
     {
         var local = OnArm64("echo content digest sha256:1: not found >&2; exit 1");
 
-        var failure = await Assert.ThrowsAsync<IOException>(() => local.SaveAsync("amd64", Silent, Cancel));
+        var failure = await Assert.ThrowsAsync<IOException>(() => local.SaveAsync("amd64", cluster: null, Silent, Cancel));
         Assert.Contains("Pull it with --platform linux/amd64", failure.Message, StringComparison.Ordinal);
     }
 

@@ -335,6 +335,25 @@ public sealed class OwnFilesTests : IDisposable
     }
 
     [Theory]
+    [InlineData(4, false, true)]
+    [InlineData(5, false, false)]
+    [InlineData(1, true, false)]
+    public async Task The_check_of_a_large_file_lasts_longer_unless_somebody_reads_it(int minutes, bool isRead, bool isTrusted)
+    {
+        string large = new('a', 4 << 20);
+        await _first.Store.AddAsync(SumOf(large), StreamOf(large), large.Length, Cancel);
+        string path = _first.Store.PathOf(SumOf(large));
+        var written = File.GetLastWriteTimeUtc(path);
+        Damage(large);
+        File.SetLastWriteTimeUtc(path, written);
+
+        using var reader = isRead ? await _first.OpenAsync(SumOf(large), Cancel) : null;
+        _time.Advance(TimeSpan.FromMinutes(minutes - 1));
+
+        Assert.Equal(isTrusted, await _first.Store.TryUseAsync(SumOf(large), Cancel));
+    }
+
+    [Theory]
     [InlineData("v1", false, "v0 v1")]
     [InlineData("v1 v2", false, "v0 v1 v2")]
     [InlineData("v10000", false, "v10000")]

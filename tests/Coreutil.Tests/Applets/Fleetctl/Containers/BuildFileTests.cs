@@ -64,7 +64,7 @@ public sealed class BuildFileTests : IDisposable
     {
         await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{_project}/units/fleet-secrets")}/db.env", "");
         await File.WriteAllTextAsync($"{_project}/.dockerignore", ignored);
-        var build = new ImageBuild(await LoadAsync($"{Head}File=../Dockerfile\nBuildArg=UNSET"), _screen.Context);
+        var build = new ImageBuild(await LoadAsync($"{Head}File=../Dockerfile\nBuildArg=UNSET"), cluster: null, _screen.Context);
         var stopped = new EngineClient(ContainerEngine.Podman, ["false"]);
         var failing = new EngineClient(ContainerEngine.Docker, ["sh", "-c", "echo $0 $1; [ $0 = version ]"]);
 
