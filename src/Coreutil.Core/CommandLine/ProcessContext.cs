@@ -12,6 +12,7 @@ public static class ProcessContext
     public static async Task<int> RunAsync(Func<AppletContext, CancellationToken, Task<int>> run)
     {
         using var stopping = new StopSignals();
+        using var collecting = IdleCollector.Start(TimeProvider.System);
         var context = WithProgress(Create());
         EnsureHome();
         try
