@@ -115,6 +115,7 @@ internal sealed class FleetMember
     private readonly RebootOrders? _reboots;
     private readonly DataKeeper? _dataKeeper;
     private readonly PreviewData? _previews;
+    private readonly EngineCare? _engineCare;
     private readonly EngineLoop _engine;
     private readonly TaskCompletionSource _registered = Waiting.NewSignal();
 
@@ -192,6 +193,8 @@ internal sealed class FleetMember
                 MachineId = _id,
                 Volumes = new(Path.Combine(config.StateDirectory, "image-volumes")),
             };
+            var workloads = new Workloads(ground.Manager, Units, ground.Containers);
+            _engineCare = new(Images, _id, _time, _log) { ListLeftBehind = workloads.ListLeftBehindAsync };
         }
 
         var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log)
@@ -305,7 +308,7 @@ internal sealed class FleetMember
         .. new[] { _filter?.RunAsync(cancel), _probes?.RunAsync(cancel), _memory?.RunAsync(cancel) }.OfType<Task>(),
         .. _previews is null ? [] : (Task[])[_previews.RunAsync(cancel)],
         .. _reboots is null ? [] : (Task[])[_reboots.RunAsync(Presence.OnChanged, cancel)],
-        .. Images is null ? [] : (Task[])[new EngineCare(Images, _id, _time, _log).RunAsync(cancel)],
+        .. _engineCare is null ? [] : (Task[])[_engineCare.RunAsync(cancel)],
         RunRegisteredAsync(Agent.RunAsync, cancel),
         RunRegisteredAsync(_publisher.RunAsync, cancel),
         RunRegisteredAsync(_engine.RunAsync, cancel),

@@ -39,6 +39,37 @@ public sealed class Workloads(IUnitManager manager, LocalUnits units, MachineCon
         }
     }
 
+    /// <summary>
+    /// Returns the IDs of the containers that have outlasted a stopped unit, as they do while a dockerd with live-restore is away.
+    /// </summary>
+    public async Task<string[]> ListLeftBehindAsync(CancellationToken cancel)
+    {
+        var loaded = units.Current;
+        var startedByOthers = loaded.Values.Where(unit => unit.IsLaunched)
+            .SelectMany(unit => unit.Needs.Concat(unit.Wants).Append(unit.Triggered)).ToHashSet();
+        var ids = new List<string>();
+        foreach (var sharing in loaded.GroupBy(unit => unit.Value.Container, unit => unit.Key))
+        {
+            if (sharing.Key is not { Engine: ContainerEngine.Docker } container || !sharing.All(IsStopped))
+            {
+                continue;
+            }
+
+            // The states are read last. Each start creates a new container, so this ID cannot belong to a later one.
+            var running = await containers.FindRunningAsync(container, cancel);
+            var states = await manager.ReadStatesAsync([.. sharing], cancel);
+            if (running is not null && sharing.All(name => states.TryGetValue(name, out var state) && state.Activity.IsDown()))
+            {
+                ids.Add(running.Id);
+            }
+        }
+
+        return [.. ids];
+
+        bool IsStopped(string name) =>
+            loaded[name] is { IsLaunched: false, Application.Container: not null } && !startedByOthers.Contains(name);
+    }
+
     private async Task<Workload> FindAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
         var pids = await manager.ReadProcessesAsync(name, cancel);

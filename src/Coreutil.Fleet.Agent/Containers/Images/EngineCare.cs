@@ -15,6 +15,9 @@ public sealed partial class EngineCare(MachineImages images, string machineId, T
     // The failures of the present pass.
     private HashSet<string> _failures = [];
 
+    /// <summary>Returns the IDs of running containers that have the name of a stopped unit's container.</summary>
+    public Func<CancellationToken, Task<string[]>> ListLeftBehind { get; init; } = _ => Task.FromResult<string[]>([]);
+
     /// <summary>Marks the containers of one machine, because several nodes can share an engine.</summary>
     public static string LabelOf(string machineId) => $"fleet-machine={machineId}";
 
@@ -47,6 +50,15 @@ public sealed partial class EngineCare(MachineImages images, string machineId, T
         foreach (var unit in images.Uses.Provided.Where(unit => !present.Suffices(unit)))
         {
             await TryAsync(images.ProvideAsync(unit, cancel));
+        }
+
+        foreach (string id in await ListLeftBehind(cancel))
+        {
+            // Without the label, somebody else has taken the name.
+            if (await client.RunAsync(["ps", "--quiet", $"--filter=id={id}", $"--filter=label={LabelOf(machineId)}"], cancel) is [_])
+            {
+                await client.RunAsync(["stop", id], cancel);
+            }
         }
     }
 
