@@ -1,10 +1,19 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Supervisor;
 using Coreutil.Supervisor.Exec;
-using Coreutil.Supervisor.Guard;
 
-if (GuardStart.TryRunInImage() is { } exitCode)
+NativeStart.PinNameServices();
+if (args is [Executor.Name])
 {
-    return exitCode;
+    return Executor.Run();
 }
 
-ExecutorImage.CloseInherited();
-return Executor.Run();
+// A guard that follows an upgrade has the path in its GuardMemory instead.
+string executable = Environment.GetEnvironmentVariable(ExecutorImage.ProgramVariable) ?? "";
+Environment.SetEnvironmentVariable(ExecutorImage.ProgramVariable, null);
+return await ProcessContext.RunAsync((context, cancel) =>
+{
+    var unitd = UnitdApplet.Declaration;
+    bool isCalledByLink = Path.GetFileName(context.InvokedAs).TrimStart('-') == unitd.Name;
+    return unitd.InvokeAsync(context with { ExecutablePath = executable }, isCalledByLink ? args : args[1..], cancel);
+});

@@ -12,10 +12,10 @@ using Coreutil.Applets.PaasMonitor;
 using Coreutil.Applets.Proxy;
 using Coreutil.Applets.Setup;
 using Coreutil.Applets.Unitctl;
-using Coreutil.Applets.Unitd;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleetctl;
 using Coreutil.Fleetctl.Ssh;
+using Coreutil.Supervisor;
 
 namespace Coreutil;
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Tests;
 

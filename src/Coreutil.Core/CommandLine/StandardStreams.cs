@@ -12,6 +12,8 @@ public static class StandardStreams
 
     public static Stream OpenOutputBytes() => Console.OpenStandardOutput();
 
+    public static Stream OpenErrorBytes() => Console.OpenStandardError();
+
     /// <summary>Standard output as bytes, on which a write fails when the reader of a pipe has gone. Console hides that.</summary>
     public static Stream OpenCheckedOutput() => OpenChecked(1, Console.OpenStandardOutput);
 

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Core.Files;
@@ -26,7 +25,7 @@ public static class AtomicFile
         Action<SafeFileHandle>? prepare = null)
     {
         // The random name prevents other users who can write to the directory from placing a link there.
-        string staged = $"{path}.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8))}.tmp";
+        string staged = $"{path}.{Guid.NewGuid().ToString("N")[^16..]}.tmp";
         try
         {
             using (var stream = new FileStream(staged, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = mode }))

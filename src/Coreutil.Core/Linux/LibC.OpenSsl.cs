@@ -13,6 +13,27 @@ public static unsafe partial class LibC
     [LibraryImport(OpenSsl, EntryPoint = "OSSL_PROVIDER_set_default_search_path", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int SetOpenSslModuleDirectory(nint library, string directory);
 
+    /// <summary>Unlike .NET's SHA-256, this links only the hash function into a program, and not all of OpenSSL.</summary>
+    public static byte[] Sha256(ReadOnlySpan<byte> content)
+    {
+        const int WordsOfContext = 28;
+        uint* context = stackalloc uint[WordsOfContext];
+        byte[] sum = new byte[32];
+        BeginSha256(context);
+        UpdateSha256(context, content, (nuint)content.Length);
+        FinishSha256(sum, context);
+        return sum;
+    }
+
+    [LibraryImport(OpenSsl, EntryPoint = "SHA256_Init")]
+    private static partial void BeginSha256(uint* context);
+
+    [LibraryImport(OpenSsl, EntryPoint = "SHA256_Update")]
+    private static partial void UpdateSha256(uint* context, ReadOnlySpan<byte> content, nuint length);
+
+    [LibraryImport(OpenSsl, EntryPoint = "SHA256_Final")]
+    private static partial void FinishSha256(Span<byte> sum, uint* context);
+
     [LibraryImport(OpenSsl, EntryPoint = "BIO_new_mem_buf")]
     internal static partial nint OpenMemoryReader(byte* text, int length);
 

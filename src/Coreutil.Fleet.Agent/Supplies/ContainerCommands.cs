@@ -29,6 +29,9 @@ public sealed record ContainerSupplies(
 
     /// <summary>The values of <c>--volume</c> for the paths that only the image declares.</summary>
     public string[] Volumes { get; init; } = [];
+
+    /// <inheritdoc cref="MachineEngine.AttachProgram"/>
+    public string? AttachProgram { get; init; }
 }
 
 /// <summary>
@@ -226,7 +229,7 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
         string[] arguments = [.. flags.SelectMany(flag => flag.Words), image, .. run.Command];
         if (later.Length == 0)
         {
-            return [Call("ExecStart", ["run", .. arguments])];
+            return [Attach(["run", .. arguments])];
         }
 
         // Before version 25, Docker creates a container with only one network.
@@ -235,8 +238,14 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
         [
             Call("ExecStartPre", ["create", .. arguments]),
             .. later.Select(network => Call("ExecStartPre", ["network", "connect", .. aliases, network, _container.Name])),
-            Call("ExecStart", ["start", "--attach", _container.Name]),
+            Attach(["start", "--attach", _container.Name]),
         ];
+    }
+
+    private UnitOption Attach(string[] arguments)
+    {
+        string[] prefix = AttachCommand.PrefixFor(_container, supplies.AttachProgram);
+        return Command("ExecStart", [.. prefix, .. supplies.Client.Command, .. Fill(arguments)]);
     }
 
     private UnitOption Call(string setting, string[] arguments) => Command(setting, [.. supplies.Client.Command, .. Fill(arguments)]);

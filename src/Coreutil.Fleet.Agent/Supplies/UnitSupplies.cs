@@ -159,6 +159,7 @@ public sealed partial class UnitSupplies(
         return new(Images.Engine.Use(), [.. credentials.MountsOf(needs)], credentials.VariablesOf(needs), ReadHost())
         {
             Image = image,
+            AttachProgram = Images.Engine.AttachProgram,
             Volumes = Images.Volumes.Choose(name, needs, image.Volumes),
         };
     }

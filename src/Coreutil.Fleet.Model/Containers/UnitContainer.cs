@@ -57,6 +57,8 @@ public static partial class UnitContainer
 
     private static ContainerReference? ContainerOf(ImmutableArray<string> words, Caller caller)
     {
+        words = AttachCommand.RemovePrefix(words);
+
         // Also skip the flags of env and sudo.
         string[] before = [.. words.TakeWhile((word, index) => IsBeforeCommand(word) || (index > 0 && word.StartsWith('-')))];
         words = words[before.Length..];

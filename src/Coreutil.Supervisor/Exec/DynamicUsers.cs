@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
@@ -59,7 +58,7 @@ public sealed class DynamicUsers(string directory, UserDatabase users)
     private uint FindFree(string name)
     {
         HashSet<uint> taken = [.. users.Ids, .. Entries.Values.Select(entry => entry.Id), .. ReadRunning()];
-        uint start = BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name))) % _range.Count;
+        uint start = BinaryPrimitives.ReadUInt32LittleEndian(LibC.Sha256(Encoding.UTF8.GetBytes(name))) % _range.Count;
         uint free = Enumerable.Range((int)start, (int)_range.Count).Select(number => _range.First + ((uint)number % _range.Count)).FirstOrDefault(id => !taken.Contains(id));
         return free != 0 ? free : throw new IOException($"no number is free for the user {name}: {_range.Count} are taken, see {directory}");
     }

@@ -13,7 +13,6 @@ namespace Coreutil.Supervisor.Exec;
 public sealed class Spawner(string executable, string executorApplet, int warm = 2)
 {
     private readonly Queue<Executing> _waiting = [];
-    private readonly int? _image = ExecutorImage.TryOpen();
 
     /// <summary>
     /// Starts <paramref name="spec"/> with <paramref name="output"/> as standard output and error, and <paramref name="passed"/> as its descriptors from 3 on.
@@ -73,18 +72,7 @@ public sealed class Spawner(string executable, string executorApplet, int warm =
             string[] arguments = ["coreutil", executorApplet];
             PassedDescriptor[] passed = [new(source, Executor.SpecDescriptor), new(none, 0), new(none, 1)];
             var mode = hasOwnSession ? SpawnMode.OwnSession : SpawnMode.SameSession;
-            int pid;
-            if (_image is { } image)
-            {
-                PassedDescriptor[] withImage = [.. passed, new(image, ExecutorImage.Descriptor)];
-                if (PosixSpawn.TryStart(ExecutorImage.Path, arguments, [], withImage, out pid, mode) == 0)
-                {
-                    return new(pid, ours);
-                }
-            }
-
-            // A host may forbid programs in memory (vm.memfd_noexec). The whole binary contains the same executor.
-            int error = PosixSpawn.TryStart(executable, arguments, [], passed, out pid, mode);
+            int error = PosixSpawn.TryStart(executable, arguments, [], passed, out int pid, mode);
             return error == 0 ? new(pid, ours) : throw new IOException($"posix_spawn {executable}: {Marshal.GetPInvokeErrorMessage(error)}", new Win32Exception(error));
         }
         catch (IOException)

@@ -69,7 +69,7 @@ internal sealed record GuardMemory
         }
 
         SetFlags(0);
-        string failure = OwnProcess.Execute(program, string.Create(CultureInfo.InvariantCulture, $"{Variable}={file}"));
+        string failure = OwnProcess.Execute(program, Environment.GetCommandLineArgs(), $"{Variable}={file}");
         SetFlags(LibC.CloseOnExecFlag);
         return failure;
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Machine;
@@ -13,8 +14,7 @@ namespace Coreutil.Supervisor.Guard;
 /// does nothing else, because nothing restarts the guard.
 /// </summary>
 /// <param name="executable">The path of the program on disk.</param>
-/// <param name="self">A path of the program that has started this guard. It works also after the file was replaced.</param>
-public sealed unsafe class GuardProcess(string executable, string self, TextWriter error, TimeProvider time)
+public sealed unsafe class GuardProcess(string executable, TextWriter error, TimeProvider time)
 {
     /// <summary>The variable with the descriptor of unitd's connection to the guard. It also tells unitd that it has a guard.</summary>
     public const string Variable = "UNITD_GUARD";
@@ -25,7 +25,10 @@ public sealed unsafe class GuardProcess(string executable, string self, TextWrit
     /// <summary>The runtime lets a heap grow by tens of megabytes before it collects. A supervisor with a thousand units needs only three.</summary>
     private const string HeapVariable = "DOTNET_GCGen0MaxBudget";
 
-    internal const int LinkDescriptor = 3;
+    private const int LinkDescriptor = 3;
+
+    /// <summary>The program of this guard, which is also a whole unitd. The path works after the file on disk was replaced.</summary>
+    private const string Self = "/proc/self/exe";
 
     /// <summary>If a unitd ends earlier than this, the next one may fail too. The guard then pauses before it starts the next one.</summary>
     private static readonly TimeSpan _shortLife = TimeSpan.FromSeconds(5);
@@ -85,6 +88,7 @@ public sealed unsafe class GuardProcess(string executable, string self, TextWrit
             throw new UnitdException($"{_started} {failure}");
         }
 
+        var ownVersion = ReadVersionOnDisk();
         using var passing = cancel.Register(() => TellOf(cancel));
         SetBlocked(false);
         using var watching = time.CreateTimer(_ => KillSilent(), null, _look, _look);
@@ -107,7 +111,7 @@ public sealed unsafe class GuardProcess(string executable, string self, TextWrit
                 }
             }
 
-            StartAgain(_line.IsHeard ? null : how);
+            StartAgain(_line.IsHeard ? null : how, ownVersion);
         }
     }
 
@@ -144,7 +148,7 @@ public sealed unsafe class GuardProcess(string executable, string self, TextWrit
         lock (_gate)
         {
             string program = string.Create(CultureInfo.InvariantCulture, $"/proc/{_unitd}/exe");
-            if (_unitd == 0 || cancel.IsCancellationRequested || FileOf(program) == FileOf(self))
+            if (_unitd == 0 || cancel.IsCancellationRequested || FileStatus.Of(program) == FileStatus.Of(Self))
             {
                 return;
             }
@@ -157,21 +161,22 @@ public sealed unsafe class GuardProcess(string executable, string self, TextWrit
         }
     }
 
-    /// <summary>Returns the path of a running program. The kernel marks the path when the file was replaced.</summary>
-    private static string? FileOf(string program) => new FileInfo(program).LinkTarget;
+    /// <summary>A new file can get the inode of the old one, which no process holds open. So the time counts too.</summary>
+    private (ulong? Inode, DateTime Written) ReadVersionOnDisk() =>
+        (FileStatus.Of(_executable)?.Inode, File.Exists(_executable) ? File.GetLastWriteTimeUtc(_executable) : default);
 
     /// <summary>
     /// Starts the next unitd from the program on disk. If that program fails, the guard starts its own program instead, and then tries the one on disk again.
     /// The file may be broken, or it may be missing for a moment during an upgrade.
     /// </summary>
     /// <param name="failure">The reason why the last unitd did not become ready. Null if it did.</param>
-    private void StartAgain(string? failure)
+    private void StartAgain(string? failure, (ulong? Inode, DateTime Written) ownVersion)
     {
         while (true)
         {
-            bool isReplaced = failure is not null && _started != self && FileOf(self) != _executable;
+            bool isReplaced = failure is not null && _started != Self && ReadVersionOnDisk() != ownVersion;
             string? refusal = isReplaced ? $"{_executable} {failure}" : null;
-            _started = isReplaced ? self : _executable;
+            _started = isReplaced ? Self : _executable;
             if (isReplaced)
             {
                 error.WriteLine($"unitd: {refusal}; the program before it goes on");
@@ -234,6 +239,7 @@ public sealed unsafe class GuardProcess(string executable, string self, TextWrit
         [
             .. NativeStrings.OwnEnvironment(),
             string.Create(CultureInfo.InvariantCulture, $"{Variable}={LinkDescriptor}"),
+            $"{ExecutorImage.ProgramVariable}={_executable}",
             .. refusal is null ? (string[])[] : [$"{RefusalVariable}={refusal}"],
             .. Environment.GetEnvironmentVariable(HeapVariable) is null ? (string[])[$"{HeapVariable}=200000"] : [],
         ];

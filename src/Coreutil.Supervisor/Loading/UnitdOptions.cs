@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Security.Cryptography;
 using System.Text;
+using Coreutil.Core.Linux;
 using Coreutil.Core.ServiceManager;
 using Coreutil.Supervisor.Exec;
 
@@ -14,7 +14,7 @@ public sealed record UnitdOptions
     public required string StateDirectory { get; init; }
 
     /// <summary>The name of this supervisor. Each state directory has its own, so that two supervisors on a host never touch each other's processes.</summary>
-    public string Identity => $"unitd-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(StateDirectory)))[..12]}";
+    public string Identity => $"unitd-{Convert.ToHexStringLower(LibC.Sha256(Encoding.UTF8.GetBytes(StateDirectory)))[..12]}";
 
     /// <summary>The directory for unit files that were loaded over the socket. Null means <c>units</c> in the state directory.</summary>
     public string? UnitsDirectory { get; init; }

@@ -19,10 +19,10 @@ public sealed class ExecutorTests
 
     // The setting belongs to a PID namespace. 2 forbids programs in memory.
     [Theory]
-    [InlineData(0, "unlimited", "/proc/self/fd/4")]
-    [InlineData(0, "2000", "/proc/self/exe")]
-    [InlineData(2, "unlimited", "/proc/self/exe")]
-    public async Task It_runs_from_memory_if_the_host_allows_it_and_leaves_no_descriptor(int setting, string fileBlocks, string program)
+    [InlineData(0, "unlimited", true)]
+    [InlineData(0, "2000", false)]
+    [InlineData(2, "unlimited", false)]
+    public async Task It_runs_from_memory_if_the_host_allows_it_and_leaves_no_descriptor(int setting, string fileBlocks, bool isSmall)
     {
         const string Setting = "/proc/sys/vm/memfd_noexec";
         Assert.SkipUnless(Environment.IsPrivilegedProcess && File.Exists("/usr/bin/strace") && File.Exists(Setting), "needs root, strace and Linux 6.3");
@@ -36,9 +36,9 @@ public sealed class ExecutorTests
             strace -fz -e trace=execve '{Published.Binary}' unitd --state-dir '{directory["state"]}' --unit-path '{directory["units"]}' job
             """]);
 
-        Assert.Contains($"execve(\"{program}\", [\"coreutil\", \"unit-executor\"]", outcome.Error, StringComparison.Ordinal);
-        bool hasSmallGuard = Regex.IsMatch(outcome.Error, """execve\("/proc/self/fd/\d+", \["[^"]*", "unitd",""");
-        Assert.Equal(program != "/proc/self/exe", hasSmallGuard);
+        // The guard and the supervisor enter the image, and an executor has the supervisor's program.
+        Assert.Equal(isSmall ? 2 : 0, Regex.Count(outcome.Error, """execve\("/proc/self/fd/\d+", \["[^"]*", "unitd","""));
+        Assert.Contains("""execve("/proc/self/exe", ["coreutil", "unit-executor"]""", outcome.Error, StringComparison.Ordinal);
 
         // Descriptor 3 is the directory that ls reads.
         Assert.Equal((0, "0\n1\n2\n3\n"), (outcome.ExitCode, outcome.Output));

@@ -86,18 +86,23 @@ public sealed class HandoverTests : IDisposable
         string main = await PropertyAsync("long", "MainPID");
         string guard = await ChildAsync($"{unitd.ProcessId}");
 
+        string image = await InodeAsync($"/proc/{guard}/exe");
+        Assert.Equal([image, image], await ProgramsAsync());
+
         await File.WriteAllTextAsync(_directory["broken"], "#!/bin/sh\nexit 3\n", TestContext.Current.CancellationToken);
         File.SetUnixFileMode(_directory["broken"], File.GetUnixFileMode(program));
         File.Move(_directory["broken"], program, overwrite: true);
         var outcome = await UnitctlAsync("daemon-reexec");
         Assert.Equal((1, $"Failed to reexecute: {program} ended with exit code 3. The program before it goes on.\n"), (outcome.ExitCode, outcome.Error));
-        Assert.Equal([$"{program} (deleted)", $"{program} (deleted)"], await ProgramsAsync());
+        Assert.Equal([image, image], await ProgramsAsync());
 
-        File.Copy(Published.Binary, _directory["new"]);
+        // A copy of the binary would bring the same image. The image itself is a whole unitd, and counts as another program.
+        await Published.ShellAsync($"install /proc/{guard}/exe '{_directory["new"]}'");
         File.Move(_directory["new"], program, overwrite: true);
+        string next = await InodeAsync(program);
         outcome = await UnitctlAsync("daemon-reexec");
         Assert.Equal((0, ""), (outcome.ExitCode, outcome.Error));
-        await unitd.UntilAsync(async () => (await ProgramsAsync()).All(file => file == program), _patience, "a process still runs the old program");
+        await unitd.UntilAsync(async () => (await ProgramsAsync()).All(file => file == next), _patience, "a process keeps the old program");
         Assert.Equal((main, "active"), (await PropertyAsync("long", "MainPID"), await PropertyAsync("seven", "ActiveState")));
 
         // The new guard starts the next supervisor, and reports the end of a process that was started before the upgrade.
@@ -111,12 +116,10 @@ public sealed class HandoverTests : IDisposable
         await Published.RunAsync("/bin/sh", ["-c", $"kill -TERM {guard}; while [ -d /proc/{guard} ]; do sleep 0.05; done"]);
         Assert.Contains("Stopped long.service", await File.ReadAllTextAsync(_directory["state/journal/long.service"], TestContext.Current.CancellationToken), StringComparison.Ordinal);
 
-        // The guard runs from memory, and keeps its whole program open.
-        async Task<string?[]> ProgramsAsync() =>
-        [
-            (await Published.RunAsync("/bin/sh", ["-c", $"readlink /proc/{guard}/fd/* | grep -F '{program}'"])).Output.TrimEnd(),
-            new FileInfo($"/proc/{await ChildAsync(guard)}/exe").LinkTarget,
-        ];
+        async Task<string[]> ProgramsAsync() =>
+            [await InodeAsync($"/proc/{guard}/exe"), await InodeAsync($"/proc/{await ChildAsync(guard)}/exe")];
+
+        static async Task<string> InodeAsync(string path) => (await Published.RunAsync("stat", ["-Lc", "%d %i", path])).Of(path);
     }
 
     [Fact]

@@ -11,6 +11,12 @@ public sealed class SupervisorUpgradeTests
     private const string States =
         $"{Unitctl} show -p Id,ActiveState,MainPID,NRestarts watched once stopped nightly.timer port.socket; cat /root/runs";
 
+    // Another unitd shows which image the installed binary has.
+    private const string CopyImage = """
+        mkdir /root/copy; printf '[Service]\nExecStart=/bin/sh -c "cp /proc/$$PPID/exe /root/image"\n' >/root/copy/job.service
+        coreutil unitd --state-dir /root/other --unit-path /root/copy job
+        """;
+
     [Theory]
     [InlineData($"{Unitctl} daemon-reexec")]
     [InlineData($"kill -KILL {Unitd}")]
@@ -22,22 +28,24 @@ public sealed class SupervisorUpgradeTests
         string before = await host.ShellAsync(States);
 
         await host.ShellAsync($"{EarlierRelease.Upgrade} && {end}");
+        await host.ShellAsync(CopyImage);
         await UntilReplacedAsync();
         // Additional bytes at the end make another version of the program.
         await host.ShellAsync("cp /usr/bin/coreutil /root/new && echo >>/root/new && mv /root/new /usr/bin/coreutil");
-        await host.ShellAsync($"{Unitctl} daemon-reexec");
+        await host.ShellAsync($"before={Unitd}; {Unitctl} daemon-reexec && test {Unitd} != $before");
         await UntilReplacedAsync();
 
         // A service whose notifications no longer arrive is killed before it has sent twice as many as its watchdog needs.
         await host.ShellAsync(": >/root/pings");
         await host.UntilAsync("[ $(wc -l </root/pings) -gt 40 ]");
         Assert.Equal(before, await host.ShellAsync(States));
+        Assert.Equal("coreutil\n", await host.ShellAsync($"cat /proc/{Unitd}/comm"));
         await host.ShellAsync("echo >/dev/tcp/127.0.0.1/7000");
         await host.UntilAsync($"{Unitctl} is-active port.service");
         await host.ShellAsync($"kill {Guard}");
         await host.UntilAsync("! pgrep -x 'sleep|unitd-guard'");
 
-        Task UntilReplacedAsync() => host.UntilAsync($"{EarlierRelease.RunsInstalled(Unitd)} && {Unitctl} is-active watched");
+        Task UntilReplacedAsync() => host.UntilAsync($"cmp /root/image /proc/{Unitd}/exe && {Unitctl} is-active watched");
     }
 
     [Fact]

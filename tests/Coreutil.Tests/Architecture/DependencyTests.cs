@@ -18,6 +18,7 @@ public sealed class DependencyTests
     [InlineData("Coreutil.Units", "Coreutil.Core")]
     [InlineData("Coreutil.Supervisor", "Coreutil.Core Coreutil.Units")]
     [InlineData("Coreutil.UnitExecutor", "Coreutil.Supervisor")]
+    [InlineData("Coreutil.DockerAttach", "Coreutil.Core")]
     [InlineData("Coreutil.Fleet.Model", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Client Coreutil.Proxy Coreutil.Units")]
     [InlineData("Coreutil.Fleet.Control", "Coreutil.Fleet.Model")]
     [InlineData("Coreutil.Fleet.Agent", "Coreutil.Fleet.Model")]

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
+using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Fleet.Containers.Images;
@@ -12,6 +13,7 @@ namespace Coreutil.Fleet.Containers.Images;
 public sealed class MachineEngine(FleetConfig config)
 {
     private readonly string _record = Path.Combine(config.StateDirectory, "container-engine");
+    private readonly Lazy<string?> _attachProgram = new(() => TryInstallAttach(config.StateDirectory));
 
     /// <summary>The processor of this machine, as images name it.</summary>
     public static string Processor => RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64";
@@ -20,6 +22,9 @@ public sealed class MachineEngine(FleetConfig config)
 
     /// <summary>The engine that the settings or the first use have chosen, or null.</summary>
     public ContainerEngine? Chosen => Enum.TryParse(Choice, ignoreCase: true, out ContainerEngine engine) ? engine : null;
+
+    /// <summary>The path of docker-attach. Null with Podman, in a managed build, and if it cannot be written.</summary>
+    public string? AttachProgram => Chosen == ContainerEngine.Docker ? _attachProgram.Value : null;
 
     /// <inheritdoc cref="EngineClient.Locate"/>
     internal Func<EngineClient, EngineClient?> LocateProgram { get; init; } = client => client.Locate();
@@ -48,6 +53,26 @@ public sealed class MachineEngine(FleetConfig config)
         }
 
         return client;
+    }
+
+    /// <summary>From a file, all containers share its code. The name stays, so that loaded units find it after an upgrade.</summary>
+    private static string? TryInstallAttach(string directory)
+    {
+        if (EmbeddedProgram.Read(AttachCommand.Program) is not { } program)
+        {
+            return null;
+        }
+
+        try
+        {
+            string path = Path.GetFullPath(Path.Combine(directory, AttachCommand.Program));
+            AtomicFile.Write(path, program, Disk.Public);
+            return path;
+        }
+        catch (Exception failure) when (Disk.IsFailure(failure))
+        {
+            return null;
+        }
     }
 
     private EngineClient? Locate(ContainerEngine engine) => LocateProgram(EngineClient.Of(engine, config.DockerEndpoint));

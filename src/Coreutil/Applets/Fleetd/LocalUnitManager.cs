@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Coreutil.Applets.Unitd;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Coreutil.Applets.Unitd;
 using Coreutil.Core.CommandLine;
+using Coreutil.Supervisor;
 
 namespace Coreutil.Applets.Unitctl;
 

@@ -1,10 +1,10 @@
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tls;
 
-namespace Coreutil;
+namespace Coreutil.Core.CommandLine;
 
 /// <summary>Keeps the linked glibc and OpenSSL from loading modules of the host, which are made for other versions of them.</summary>
-internal static class NativeStart
+public static class NativeStart
 {
     // OPENSSL_INIT_NO_LOAD_CONFIG and OPENSSL_INIT_NO_ATEXIT. Other threads can still use OpenSSL while the process ends.
     private const ulong NoConfiguration = 0x80;

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
-using Coreutil.Supervisor;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
@@ -12,10 +11,10 @@ using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Applets.Unitd;
+namespace Coreutil.Supervisor;
 
 /// <summary>Runs unitd, which replaces systemd on hosts and in containers without it.</summary>
-internal static class UnitdApplet
+public static class UnitdApplet
 {
     public const string DefaultStateDirectory = "/var/lib/unitd";
     public const string StateDirectoryVariable = "UNITD_STATE_DIR";
@@ -74,6 +73,10 @@ internal static class UnitdApplet
                 return Task.FromResult(GuardStart.Run(context.ExecutablePath, context.Error, context.Time, cancel));
             }
 
+            ExecutorImage.TryEnter(context.ExecutablePath, cancel);
+
+            // The kernel has named the process after the image's descriptor, and scripts look for the name of the binary.
+            File.WriteAllText("/proc/self/comm", Path.GetFileName(context.ExecutablePath));
             return UnitdCommand.RunAsync(
                 context,
                 new UnitdOptions
