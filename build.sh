@@ -86,6 +86,8 @@ Long tests:
   soak --target growth [--rounds N]
       deploy, upload, run, fire and follow logs 3000 times, and check that descriptors, threads, keys, disk and memory stay flat
       (N is at least 200, because the lists of events and deployments must be full after the first half)
+  soak --target footprint
+      check that the binary and an idle node's private memory are less than 5% above tests/footprint.txt (needs root)
   soak --target backups [--rounds N]
       audit 20 backups of three busy databases, crash each machine at each step of a move and a restore, and fill the disks (needs root)
   soak --target restarts [--rounds N]
@@ -290,6 +292,10 @@ soak() {
     crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
     repetitions) run_repetitions ;;
     growth) COREUTIL_GROWTH_ROUNDS=${rounds:-3000} run_long '*.GrowthSoakTests' ;;
+    footprint)
+      [ "$(id -u)" = 0 ] || fail "soak --target footprint needs root, because it creates namespaces"
+      need iproute2=ip procps=pgrep
+      COREUTIL_SOAK=1 run_long '*.FootprintTests' ;;
     memory)
       [ "$(id -u)" = 0 ] || fail "soak --target memory needs root, because it creates cgroups"
       [ "$(stat -f -c %T "${TMPDIR:-/tmp}")" != tmpfs ] || fail "files in ${TMPDIR:-/tmp} count as memory: set TMPDIR=/var/tmp"
@@ -331,8 +337,8 @@ soak() {
       else
         COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase}Tests
       fi ;;
-    *) fail "soak has no target '$target'; targets: alerts backups crashes failover growth laptop memory outages repetitions restarts \
-visitors" ;;
+    *) fail "soak has no target '$target'; targets: alerts backups crashes failover footprint growth laptop memory outages repetitions \
+restarts visitors" ;;
   esac
 }
 
@@ -358,7 +364,7 @@ bench() {
     provide_mounted_peers
     publish_if_stale
   fi
-  if [[ "$*" != *--target* || "$*" = *growth* || "$*" = *node* ]]; then
+  if [[ "$*" != *--target* || "$*" =~ growth|node|footprint|images ]]; then
     provide_release latest
   fi
   if [[ "$*" != *--target* || "$*" = *client* ]]; then

@@ -20,6 +20,7 @@ repetitions    soak --target repetitions
 crashes        soak
 restarts       soak --target restarts
 growth         soak --target growth --rounds 1000
+footprint      soak --target footprint
 alerts         soak --target alerts
 visitors       soak --target visitors
 failover       soak --target failover

@@ -16,7 +16,9 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["v3"] = V3.Measure,
     ["etcdctl"] = Etcdctl.Measure,
     ["growth"] = Growth.Measure,
+    ["footprint"] = Footprint.Measure,
     ["growth-etcd"] = Growth.MeasureEtcd,
+    ["growth-ingress"] = Ingress.MeasureGrowth,
     ["growth-disk"] = IdleDisk.Measure,
     ["growth-alerts"] = IdleAlerts.Measure,
     ["ingress"] = Ingress.Measure,
@@ -31,6 +33,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["shipping"] = Shipping.Measure,
     ["client"] = Client.Measure,
     ["images"] = ImageShipping.Measure,
+    ["images-unchanged"] = ImageShipping.MeasureUnchanged,
     ["backups"] = DataBackups.Measure,
     ["units"] = Units.Measure,
 };

@@ -15,9 +15,22 @@ internal sealed class ImageShipping(Bench bench, string root)
 
     private string Builder => $"DOCKER_HOST=unix://{root}/builder.sock";
 
+    private string Home => $"HOME={root}";
+
     private long UploadedBytes => new DirectoryInfo($"{root}/0/uploads").GetFiles().Sum(file => file.Length);
 
-    public static void Measure(Bench bench)
+    public static void Measure(Bench bench) => Create(bench).WithFirstVersion(Bench.Binary, static (shipping, members) =>
+        shipping.MeasureChanges(members));
+
+    public static void MeasureUnchanged(Bench bench)
+    {
+        foreach (var program in (Contender[])[_ours, new("latest release", Role.Peer, Contender.Release)])
+        {
+            Create(bench).WithFirstVersion(program.Command[0], (shipping, members) => shipping.MeasureRepeats(program, members));
+        }
+    }
+
+    private static ImageShipping Create(Bench bench)
     {
         ThreeMembers.SkipUnlessPossible();
         if (!File.Exists("/usr/sbin/dockerd"))
@@ -25,36 +38,62 @@ internal sealed class ImageShipping(Bench bench, string root)
             throw new SkippedException("dockerd is missing: install docker.io");
         }
 
-        new ImageShipping(bench, Directory.CreateDirectory(bench.NewPath("image")).FullName).Measure();
+        return new(bench, Directory.CreateDirectory(bench.NewPath("image")).FullName);
     }
 
-    private void Measure()
+    private void WithFirstVersion(string binary, Action<ImageShipping, ThreeMembers> measure)
     {
         using var builder = StartDocker("builder");
         using var machine = StartDocker("docker");
-        using var members = new ThreeMembers(bench, root);
+        using var members = new ThreeMembers(bench, root) { Binary = binary };
         members.Start();
         members.StartWorker();
         Shell($"head -c {bench.Scale.ImageMegabytes}MB /dev/urandom >large; tar -c large | docker import - base; mkdir app");
         File.WriteAllText($"{root}/app/Dockerfile", "FROM base\nCOPY code /\n");
         File.WriteAllText($"{root}/web.container", "[Container]\nImage=localhost/web\n[X-Fleet]\nMachineMetadata=role=worker\n");
         Build();
-        double peak = members.Upload(["env", Builder, .. members.Fleetctl, "load", $"{root}/web.container"]);
+        measure(this, members);
+    }
+
+    private void MeasureRepeats(Contender program, ThreeMembers members)
+    {
+        members.Upload(["env", Builder, Home, .. members.Fleetctl, "load", $"{root}/web.container"]);
+        members.WaitForCopies();
+        foreach (var turn in bench.Turns([program]))
+        {
+            // A member checks a file again that it has not read for a minute, and most deployments come later than that.
+            bench.Pause((2 * bench.Scale.IdleSeconds + 1) * 1000);
+            var watch = Stopwatch.StartNew();
+            bench.Run(["env", Builder, Home, .. members.Fleetctl, "deploy", "--wait=0s", $"{root}/web.container"]);
+            bench.Record(turn, $"deploy an unchanged image of {bench.Scale.ImageMegabytes} MB", watch.Elapsed.TotalSeconds, "s");
+        }
+    }
+
+    /// <summary>Returns the time at which the machine's engine has last loaded or tagged an image. Both times are Unix seconds.</summary>
+    private double ReadArrival(double since)
+    {
+        string events = $"docker -H unix://$PWD/docker.sock events --since {since:F3} --until $(date +%s.%N) -f event=load -f event=tag";
+        return double.Parse(Shell(events + " --format '{{.TimeNano}}' | tail -n 1")) / 1e9;
+    }
+
+    private void MeasureChanges(ThreeMembers members)
+    {
+        double peak = members.Upload(["env", Builder, Home, .. members.Fleetctl, "load", $"{root}/web.container"]);
         foreach (var program in bench.Turns([_ours, _pipe]))
         {
             members.WaitForCopies();
             Build();
             var before = members.ReadReceivedByWorker();
-            var watch = Stopwatch.StartNew();
+            double begun = (DateTime.UtcNow - DateTime.UnixEpoch).TotalSeconds;
             long sent = program == _ours ? Deploy(members) : Pipe();
-            bench.Record(program, $"{Row}: until the engine has it", watch.Elapsed.TotalSeconds, "s");
+            bench.Record(program, $"{Row}: until the engine has it", ReadArrival(begun) - begun, "s");
             bench.Record(program, $"{Row}: uploaded", sent / 1e6, "MB");
             long received = program == _ours ? CountReceived(members, before) : sent;
             bench.Record(program, $"{Row}: received by the machine", received / 1e6, "MB");
             Shell("docker -H unix://$PWD/docker.sock image inspect $(docker images -q web)");
             if (program == _ours)
             {
-                watch.Restart();
+                var watch = Stopwatch.StartNew();
                 Shell("docker save web | wc -c");
                 bench.Record(program, $"{Row}: docker save alone", watch.Elapsed.TotalSeconds, "s");
             }
@@ -74,7 +113,7 @@ internal sealed class ImageShipping(Bench bench, string root)
     private long Deploy(ThreeMembers members)
     {
         long before = UploadedBytes;
-        members.Upload(["env", Builder, .. members.Fleetctl, "deploy", "--wait=0s", $"{root}/web.container"]);
+        members.Upload(["env", Builder, Home, .. members.Fleetctl, "deploy", "--wait=0s", $"{root}/web.container"]);
         return UploadedBytes - before;
     }
 

@@ -17,6 +17,8 @@ internal sealed class ThreeMembers(Bench bench, string root) : IDisposable
     private readonly List<Child> _nodes = [];
     private double[] _idle = [];
 
+    public string Binary { get; init; } = Bench.Binary;
+
     public Child First => _nodes[0];
 
     public string[] Fleetctl => FleetctlOf(0);
@@ -86,7 +88,7 @@ internal sealed class ThreeMembers(Bench bench, string root) : IDisposable
 
     private static Usage UsageOf(Child node) => new($"/proc/{IdOf(node)}");
 
-    private string[] FleetctlOf(int member) => [Bench.Binary, "fleetctl", $"--endpoint=unix://{root}/{member}/fleet.sock"];
+    private string[] FleetctlOf(int member) => [Binary, "fleetctl", $"--endpoint=unix://{root}/{member}/fleet.sock"];
 
     private void StartNode(int number)
     {
@@ -94,12 +96,12 @@ internal sealed class ThreeMembers(Bench bench, string root) : IDisposable
         bool isWorker = number == Members;
         string[] role = isWorker ? ["--worker"] : [];
         string[] metadata = isWorker ? ["--metadata=role=worker"] : [];
-        string[] invitation = number == 0 ? [] : bench.Run([Bench.Binary, "node", "invite", $"--data-dir={root}/0", .. role])
+        string[] invitation = number == 0 ? [] : bench.Run([Binary, "node", "invite", $"--data-dir={root}/0", .. role])
             .Split('\n').Single(line => line.StartsWith("NODE_TOKEN=", StringComparison.Ordinal)).Split(' ');
         var node = new Child(bench,
         [
             "unshare", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", Isolate, cache,
-            .. invitation.Take(1), Bench.Binary, "node", $"--data-dir={root}/{number}", $"--name=n{number}", "--address=127.0.0.1",
+            .. invitation.Take(1), Binary, "node", $"--data-dir={root}/{number}", $"--name=n{number}", "--address=127.0.0.1",
             $"--port={FreePorts.NextRow(4)}", .. metadata, .. invitation.TakeLast(2),
         ]);
         _nodes.Add(node);

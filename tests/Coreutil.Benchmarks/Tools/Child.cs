@@ -84,6 +84,8 @@ internal sealed class Usage(string directory)
     /// <summary>The resident pages that no file backs.</summary>
     public double PrivateBytes => double.Parse(File.ReadAllText($"{directory}/status").Split("RssAnon:")[1].Split("kB")[0]) * 1024;
 
+    public string Location => directory;
+
     /// <summary>Unlike <see cref="CpuSeconds"/> it is exact, but it leaves out the threads that have ended.</summary>
     public Dictionary<string, double> CpuSecondsByThread => Directory.GetDirectories($"{directory}/task")
         .ToDictionary(thread => thread, thread => double.Parse(ReadOr($"{thread}/schedstat", "0").Split(' ')[0]) / 1e9);

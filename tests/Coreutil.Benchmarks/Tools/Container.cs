@@ -9,10 +9,10 @@ internal sealed class Container : IDisposable
     private const string Boot = """
         lower=$1 name=$2; cd "$3"; shift 3
         for cgroup; do mkdir -p "$cgroup"; echo $$ >"$cgroup/cgroup.procs"; done
-        mkdir work root
+        mkdir work root docker
         mount -t overlay overlay -o "lowerdir=$lower,upperdir=upper,workdir=work" root
         mount -t tmpfs tmpfs /run
-        exec systemd-nspawn -q -D root --boot --keep-unit --register=no --private-network --link-journal=no -M "$name" --console=pipe
+        exec systemd-nspawn $FLAGS -q -D root --boot --keep-unit --register=no --private-network --link-journal=no -M "$name" --console=pipe
         """;
 
     private static readonly string _name = $"bench{Environment.ProcessId}";
@@ -24,6 +24,11 @@ internal sealed class Container : IDisposable
     private readonly Process? _init;
 
     public Container(Bench bench, IEnumerable<string> sleepingUnits, params IEnumerable<string> programs)
+        : this(bench, sleepingUnits, [Bench.Binary, .. programs], runsDocker: false)
+    {
+    }
+
+    private Container(Bench bench, IEnumerable<string> sleepingUnits, string[] programs, bool runsDocker)
     {
         string cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") ?? $"{Environment.GetEnvironmentVariable("HOME")}/.cache";
         string lower = $"{cache}/coreutil/bookworm-systemd";
@@ -33,15 +38,22 @@ internal sealed class Container : IDisposable
         }
 
         string directory = bench.NewPath("container");
-        bench.Run(["install", "-D", "-t", $"{directory}/upper/usr/bin", Bench.Binary, .. programs]);
+        bench.Run(["install", "-D", "-t", $"{directory}/upper/usr/bin", .. programs]);
         foreach (string file in sleepingUnits.Select(path => $"{directory}/upper{path}"))
         {
             Directory.CreateDirectory(Path.GetDirectoryName(file)!);
             File.WriteAllText(file, "[Service]\nExecStart=/bin/sleep infinity\n");
         }
 
+        // Docker needs cgroup v2, the settings of its own network, and a directory that is not on an overlay.
+        string[] forDocker =
+        [
+            "env", "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1", "SYSTEMD_NSPAWN_API_VFS_WRITABLE=network",
+            $"FLAGS=--system-call-filter=@keyring --system-call-filter=bpf --bind={directory}/docker:/var/lib/docker",
+        ];
+        string[] settings = runsDocker ? forDocker : [];
         _bench = bench;
-        _nspawn = new(bench, ["unshare", "--mount", "sh", "-ec", Boot, "boot", lower, _name, directory, .. _cgroups]);
+        _nspawn = new(bench, [.. settings, "unshare", "--mount", "sh", "-ec", Boot, "boot", lower, _name, directory, .. _cgroups]);
         try
         {
             string[] findInit = ["pgrep", "-P", $"{_nspawn.Id}", "-x", "systemd"];
@@ -55,6 +67,8 @@ internal sealed class Container : IDisposable
             throw;
         }
     }
+
+    public static Container WithDocker(Bench bench, string coreutil) => new(bench, [], [coreutil, "/bin/busybox"], runsDocker: true);
 
     public string Run(params string[] command) => _bench.Run(Inside(command));
 
