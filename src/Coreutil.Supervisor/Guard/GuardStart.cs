@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Coreutil.Core.Linux;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Processes;
 
