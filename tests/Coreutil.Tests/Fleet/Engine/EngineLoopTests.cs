@@ -699,6 +699,9 @@ public sealed class EngineLoopTests : IAsyncLifetime
                 }
             };
             await _machine.LoseStoreAsync();
+
+            // A mirror that is busy can miss a short outage, and would then need no new listing.
+            await Eventually.IsTrueAsync(() => !_machine.Mirror.IsLive, "the mirror does not notice the loss");
             await _machine.RecoverAsync();
             await StepUntilAsync(() => _machine.Log.Count("it leaves the lease to another machine") == time);
             Assert.Null(Lease);
