@@ -7,6 +7,7 @@ using Coreutil.DockerAttach;
 return args switch
 {
     [] => ExitCode.Success,
+    [var client, ..] when !File.Exists(client) => BecomeClient(args),
     [_, "-H", _, "run", .. var arguments] when TryCreate(arguments) is { } id => Start(id, AttachedContainer.ExitCodeOfRun),
     [_, "-H", _, "start", "--attach", var name] => Start(name, _ => ExitCode.Failure),
     _ => BecomeClient(args),

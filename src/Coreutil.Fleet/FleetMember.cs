@@ -178,12 +178,12 @@ internal sealed class FleetMember
                 await Registry.ReadCurrentSecretAsync(name, cancel) is { } version ? await secrets.ReadAsync(version, cancel) : null,
         };
         ground.Space.Add(Path.GetFullPath(config.FetchDirectory), _ => Task.FromResult(cache.ListSpare()));
+        Workloads = new(ground.Manager, Units, ground.Containers);
         if (ground.HasProxies)
         {
             Proxies = new(config, _id, ground.Manager, secrets, NewView, Presence.OnChanged, _time, _log);
-            var workloads = new Workloads(ground.Manager, Units, ground.Containers);
-            _probes = new(Units, workloads, Presence.OnChanged, _time);
-            _memory = new(Units, workloads, new(workloads, _id, _time), Presence.OnChanged, _time);
+            _probes = new(Units, Workloads, Presence.OnChanged, _time);
+            _memory = new(Units, Workloads, new(Workloads, _id, _time), Presence.OnChanged, _time);
         }
 
         if (ground is { Engine: { } containerEngine, Uploads: { } uploads })
@@ -193,8 +193,7 @@ internal sealed class FleetMember
                 MachineId = _id,
                 Volumes = new(Path.Combine(config.StateDirectory, "image-volumes")),
             };
-            var workloads = new Workloads(ground.Manager, Units, ground.Containers);
-            _engineCare = new(Images, _id, _time, _log) { ListLeftBehind = workloads.ListLeftBehindAsync };
+            _engineCare = new(Images, _id, _time, _log) { ListLeftBehind = Workloads.ListLeftBehindAsync };
         }
 
         var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log)
@@ -285,6 +284,8 @@ internal sealed class FleetMember
     public EngineLease Lease { get; }
 
     public LocalUnits Units { get; }
+
+    public Workloads Workloads { get; }
 
     internal PortConnector Ports { get; }
 

@@ -5,7 +5,6 @@ using Coreutil.Core.Tls;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Failover;
-using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Server;
@@ -140,15 +139,14 @@ public sealed class FleetServer : IAsyncDisposable
             _memberLoops.Add(new PreviewLoop(registry, IsLeader, _changes.Add, time).RunAsync);
         }
 
-        var workloads = new Workloads(manager, _member.Units, _containers);
         var parts = new FleetApiParts(
             registry,
             new(registry, config.TokenLimit),
             new(registry, config.TokenLimit, log),
             new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
             new(registry, _member.Agent.LastFailureOf, _id),
-            new(registry, new(workloads, manager, _containers, time), _member.Ports, _forwarder, _id, time),
-            new(registry, new(workloads, _id, time), _forwarder, _id, time)
+            new(registry, new(_member.Workloads, manager, _containers, time), _member.Ports, _forwarder, _id, time),
+            new(registry, new(_member.Workloads, _id, time), _forwarder, _id, time)
             {
                 ReadDisks = () => vitals.Disks,
                 Traffic = _member.Proxies!.Traffic,

@@ -30,7 +30,7 @@ public sealed record ContainerSupplies(
     /// <summary>The values of <c>--volume</c> for the paths that only the image declares.</summary>
     public string[] Volumes { get; init; } = [];
 
-    /// <inheritdoc cref="MachineEngine.AttachProgram"/>
+    /// <summary>The path of docker-attach, or null.</summary>
     public string? AttachProgram { get; init; }
 }
 

@@ -159,7 +159,7 @@ public sealed partial class UnitSupplies(
         return new(Images.Engine.Use(), [.. credentials.MountsOf(needs)], credentials.VariablesOf(needs), ReadHost())
         {
             Image = image,
-            AttachProgram = Images.Engine.AttachProgram,
+            AttachProgram = Images.Engine.ProvideAttachProgram(),
             Volumes = Images.Volumes.Choose(name, needs, image.Volumes),
         };
     }

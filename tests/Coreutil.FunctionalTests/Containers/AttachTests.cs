@@ -37,6 +37,7 @@ public sealed class AttachTests
         ("$run --device /nothing --user nobody box sh 2>err; echo code $?; grep ^docker: err", "code 12"),
         ("both $docker start --attach $(docker create --network none box sh -c 'echo a; echo b >&2; exit 9')", "code 9"),
         ("both $docker start --attach absent", "code 1"),
+        ("$CLIENT /no/docker -H unix:///run/docker.sock run box 2>err; echo code $?; grep -c '/no/docker: No such file' err", "code 127"),
         ("""
             set -m; $run box sh -c "$lasting" >out & await up
             for s in HUP USR1 QUIT 37; do kill -$s $!; await got-$s; done; kill $!; wait $!; echo code $?; cat out
@@ -73,22 +74,25 @@ public sealed class AttachTests
         await host.ShellAsync($$"""
             set -e; mkdir -p /etc/docker; echo '{ "live-restore": true }' >/etc/docker/daemon.json; systemctl start docker
             {{Site}}
-            cd /root; grep -v Restart web.container | tee kept.container stopped.container by-hand.container >foreign.container
-            fleetctl start kept.container stopped.container; fleetctl load by-hand.container foreign.container
+            cd /root; grep -v Restart web.container | tee {kept,stopped,by-hand,wanted}.container >foreign.container
+            wants() { printf '%s\n' [Unit] Wants=$2.service [Service] 'ExecStart=/bin/sleep 1000' >$1.service; }
+            wants top middle; wants middle wanted
+            fleetctl load {by-hand,wanted,foreign}.container middle.service; fleetctl start kept.container stopped.container top.service
             """);
-        await host.UntilAsync("test $(docker ps -q | wc -l) = 3");
+        await host.UntilAsync("test $(docker ps -q | wc -l) = 4");
 
         // Without the socket's unit, nothing starts dockerd for the commands that clean up.
         await host.ShellAsync("systemctl stop docker.socket docker");
-        await host.UntilAsync("systemctl is-failed kept && systemctl is-failed stopped");
+        await host.UntilAsync("systemctl is-failed kept && systemctl is-failed stopped && systemctl is-failed wanted");
         await host.ShellAsync("""
             set -e; systemctl start docker; systemctl start by-hand
             docker run -d --name systemd-foreign --network none box sleep 1000
             docker exec systemd-stopped sh -c :; fleetctl stop stopped
             """);
 
+        // The pause lets that pass of fleetd reach the other containers.
         await host.UntilAsync("! docker ps | grep systemd-stopped");
-        await host.ShellAsync("set -e; for name in kept by-hand foreign; do docker exec systemd-$name sh -c :; done");
+        await host.ShellAsync("set -e; sleep 3; for name in kept by-hand wanted foreign; do docker exec systemd-$name sh -c :; done");
     }
 
     private static async Task CompareAsync(NspawnHost host, string script, string shows)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units;
 
 namespace Coreutil.Fleet.Agent.Inspection;
@@ -45,8 +46,8 @@ public sealed class Workloads(IUnitManager manager, LocalUnits units, MachineCon
     public async Task<string[]> ListLeftBehindAsync(CancellationToken cancel)
     {
         var loaded = units.Current;
-        var startedByOthers = loaded.Values.Where(unit => unit.IsLaunched)
-            .SelectMany(unit => unit.Needs.Concat(unit.Wants).Append(unit.Triggered)).ToHashSet();
+        var launched = loaded.Keys.Where(name => loaded[name].IsLaunched);
+        var startedByOthers = launched.SelectMany(name => Dependents.NeedsOf(name, ListStartedBy)).ToHashSet();
         var ids = new List<string>();
         foreach (var sharing in loaded.GroupBy(unit => unit.Value.Container, unit => unit.Key))
         {
@@ -65,6 +66,9 @@ public sealed class Workloads(IUnitManager manager, LocalUnits units, MachineCon
         }
 
         return [.. ids];
+
+        ImmutableArray<string> ListStartedBy(string name) =>
+            loaded.TryGetValue(name, out var unit) ? [.. unit.Needs.Concat(unit.Wants).Append(unit.Triggered).OfType<string>()] : [];
 
         bool IsStopped(string name) =>
             loaded[name] is { IsLaunched: false, Application.Container: not null } && !startedByOthers.Contains(name);

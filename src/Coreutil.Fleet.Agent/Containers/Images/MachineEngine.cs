@@ -13,7 +13,8 @@ namespace Coreutil.Fleet.Containers.Images;
 public sealed class MachineEngine(FleetConfig config)
 {
     private readonly string _record = Path.Combine(config.StateDirectory, "container-engine");
-    private readonly Lazy<string?> _attachProgram = new(() => TryInstallAttach(config.StateDirectory));
+    private readonly Lock _installing = new();
+    private string? _attachProgram;
 
     /// <summary>The processor of this machine, as images name it.</summary>
     public static string Processor => RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64";
@@ -22,9 +23,6 @@ public sealed class MachineEngine(FleetConfig config)
 
     /// <summary>The engine that the settings or the first use have chosen, or null.</summary>
     public ContainerEngine? Chosen => Enum.TryParse(Choice, ignoreCase: true, out ContainerEngine engine) ? engine : null;
-
-    /// <summary>The path of docker-attach. Null with Podman, in a managed build, and if it cannot be written.</summary>
-    public string? AttachProgram => Chosen == ContainerEngine.Docker ? _attachProgram.Value : null;
 
     /// <inheritdoc cref="EngineClient.Locate"/>
     internal Func<EngineClient, EngineClient?> LocateProgram { get; init; } = client => client.Locate();
@@ -53,6 +51,15 @@ public sealed class MachineEngine(FleetConfig config)
         }
 
         return client;
+    }
+
+    /// <summary>Returns the path of docker-attach. Null with Podman, in a managed build, and while it cannot be written.</summary>
+    public string? ProvideAttachProgram()
+    {
+        lock (_installing)
+        {
+            return Chosen == ContainerEngine.Docker ? _attachProgram ??= TryInstallAttach(config.StateDirectory) : null;
+        }
     }
 
     /// <summary>From a file, all containers share its code. The name stays, so that loaded units find it after an upgrade.</summary>
