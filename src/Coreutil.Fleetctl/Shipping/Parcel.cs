@@ -65,7 +65,8 @@ public sealed class Parcel(string label, string sum, FileStream? content) : IDis
     public static Parcel OfDirectory(string label, SourceTree tree, AppletContext context, CancellationToken cancel)
     {
         var absolute = tree.Entries.Where(entry => entry.Target is ['/', ..]).Select(entry => entry.Name);
-        Tell(context, $"Left out of {label}", tree.Private, $"In {IgnoreRule.FileName}, NAME confirms that, and !NAME ships it.");
+        const string Decide = $"To ship one, add the line !NAME to {IgnoreRule.FileName}. The line NAME leaves it out silently.";
+        Tell(context, $"Left out of {label}", tree.Private, Decide);
         Tell(context, $"Left out of {label}", tree.Special, "Sockets, pipes and devices cannot be shipped.");
         Tell(context, $"Absolute links in {label}", [.. absolute], "Their targets must exist on each machine.");
         const string Advice = $"To leave one out, name it in {IgnoreRule.FileName}, and {AsSecret}. !NAME there confirms the upload.";
