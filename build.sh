@@ -106,6 +106,8 @@ Long tests:
       run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
   kubernetes
       run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
+  vagrant
+      boot examples/vagrant with real Vagrant in containers, and follow its tutorials through an ssh agent (needs root)
   upgrade VERSION|COMMIT
       build that release, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
   arm64
@@ -350,6 +352,15 @@ kubernetes() {
   COREUTIL_KUBERNETES=1 run_long '*.KubernetesTests'
 }
 
+test_vagrant() {
+  [ "$(id -u)" = 0 ] || fail "vagrant needs root, because it boots hosts with systemd"
+  provide_mounted_peers
+  provide_systemd_root || exit 1
+  make_layer bookworm-vagrant bookworm-systemd bookworm vagrant || exit 1
+  launcher=(with_peers scripts/in-memory.sh)
+  COREUTIL_VAGRANT=1 run_long '*.VagrantTests'
+}
+
 bench() {
   need_sdk
   if [[ "$*" != *"--target page"* ]]; then
@@ -458,6 +469,7 @@ case $verb in
   fuzz) fuzz "$@" ;;
   soak) soak "$@" ;;
   kubernetes) kubernetes ;;
+  vagrant) test_vagrant ;;
   upgrade) upgrade "$@" ;;
   arm64) arm64 "$@" ;;
   client) test_clients "$@" ;;

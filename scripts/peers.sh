@@ -85,10 +85,14 @@ provide_system_peers() {
   provide_host_roots
 }
 
+provide_systemd_root() {
+  make_root bookworm-systemd bookworm \
+    systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light
+}
+
 # The root directories of the test hosts: Debian 12 with systemd, and Debian 13 for the few tests that need a newer one.
 provide_host_roots() {
-  make_root bookworm-systemd bookworm \
-    systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light || true
+  provide_systemd_root || true
   make_layer bookworm-shop bookworm-systemd bookworm nodejs node-pg postgresql || true
   make_layer bookworm-frameworks bookworm-systemd bookworm nodejs node-{express,pg} gunicorn python3-{django,psycopg2,whitenoise} uvicorn \
     python3-starlette libjs-jquery php-cli libapache2-mod-php openssl || true

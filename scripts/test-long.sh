@@ -27,6 +27,7 @@ failover       soak --target failover
 laptop         soak --target laptop
 outages        soak --target outages
 kubernetes     kubernetes
+vagrant        vagrant
 client         client
 debian13       debian13
 STAGES

@@ -2,7 +2,10 @@
 # Installs coreutil on a new Flatcar machine, and applies the user-data now and at each boot. Vagrant or Ignition runs this script as root.
 set -eu
 cd "$(dirname "$0")"
-./install.sh .
+chown -R core: .
+
+# The user-data replaces Flatcar's etcdctl and starts the services, so the installer's advice on both would mislead.
+PATH=/opt/bin:$PATH ./install.sh . >/dev/null
 
 # The default route of a virtual machine has the same address on all machines. The cluster needs the address in the private network.
 address=$(ip -4 -o address show to 172.17.8.0/24 | awk '{ sub("/.*", "", $4); print $4; exit }')

@@ -19,7 +19,7 @@ public sealed class PageTests
         string[] classes =
         [
             "Documents/GuideTests", "Documents/ExampleTests", "Documents/ShopTests", "Containers/FeedsTests", "Firewall/WireGuardTests",
-            "Failover/FailoverSite",
+            "Failover/FailoverSite", "Documents/VagrantTests",
         ];
         string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/{name}.cs")));
 

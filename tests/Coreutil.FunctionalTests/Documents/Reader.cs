@@ -7,6 +7,7 @@ namespace Coreutil.FunctionalTests.Documents;
 internal sealed class Reader(HostNetwork network) : IDisposable
 {
     private static readonly TimeSpan _longestCommand = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan _longestVagrantCommand = TimeSpan.FromMinutes(15);
 
     private readonly Dictionary<(string User, string Host), LoginShell> _shells = [];
     private readonly Dictionary<LoginShell, Step> _waiting = [];
@@ -41,6 +42,16 @@ internal sealed class Reader(HostNetwork network) : IDisposable
         Assert.True(_differences.Count == 0, $"{path} differs from the real output:\n{string.Join('\n', _differences)}");
     }
 
+    /// <summary>Types a command that no page has, and returns its output. The test fails after another exit code.</summary>
+    public async Task<string> RunAsync(string user, string host, string command, int exitCode = 0)
+    {
+        var shell = await ShellOfAsync(user, host);
+        await shell.TypeAsync(command);
+        await shell.ReadAsync(LimitOf(command));
+        Assert.True(shell.ExitCode == exitCode, $"exit code {shell.ExitCode} on {host}: {command}\n{shell.Output}");
+        return shell.Output;
+    }
+
     public void Dispose()
     {
         foreach (var shell in _shells.Values)
@@ -49,13 +60,30 @@ internal sealed class Reader(HostNetwork network) : IDisposable
         }
     }
 
-    private async Task TakeAsync(Step step)
+    private static TimeSpan LimitOf(string command) =>
+        command.StartsWith("vagrant ", StringComparison.Ordinal) ? _longestVagrantCommand : _longestCommand;
+
+    private async Task<LoginShell> ShellOfAsync(string user, string host)
     {
-        if (!_shells.TryGetValue((step.User, step.Host), out var shell))
+        if (!_shells.TryGetValue((user, host), out var shell))
         {
-            _shells[(step.User, step.Host)] = shell = new(network[step.Host], step.User);
+            bool isFlatcar = host.StartsWith("core-0", StringComparison.Ordinal);
+            _shells[(user, host)] = shell = isFlatcar ? await LogInAsync(user, host) : LoginShell.Open(network[host], user);
         }
 
+        return shell;
+    }
+
+    /// <summary>The reader reaches the machines of examples/vagrant only with the ssh agent that a page has started.</summary>
+    private async Task<LoginShell> LogInAsync(string user, string host)
+    {
+        string agent = await RunAsync("you", "laptop", "printenv SSH_AUTH_SOCK");
+        return LoginShell.OpenOverSsh(network["laptop"], agent.Trim(), $"{user}@172.17.8.10{host[^1]}");
+    }
+
+    private async Task TakeAsync(Step step)
+    {
+        var shell = await ShellOfAsync(step.User, step.Host);
         await FinishAsync(shell);
         string command = _ids.Aggregate(step.Command, (text, id) => text.Replace(id.Key, id.Value, StringComparison.Ordinal));
         await shell.TypeAsync(command);
@@ -72,7 +100,7 @@ internal sealed class Reader(HostNetwork network) : IDisposable
         else
         {
             var waited = Stopwatch.StartNew();
-            await shell.ReadAsync(_longestCommand);
+            await shell.ReadAsync(LimitOf(command));
             while (step.IsQuestion && waited.Elapsed < Patience && (shell.ExitCode != step.ExitCode || step.TryMatch(shell.Output) is null))
             {
                 await Polling.PauseAsync(waited.Elapsed);
