@@ -18,6 +18,13 @@ export CMAKE_EXTRA_ARGS="${CMAKE_EXTRA_ARGS:-} --no-warn-unused-cli"
 say() { printf '%s\n' "build.sh: $*" >&2; }
 fail() { say "$*"; exit 1; }
 
+# The bash 3.2 of macOS must understand all up to the end of this check.
+if [ "$(uname -s)" != Linux ]; then
+  fail "coreutil is built, tested and run only on Linux, and this is $(uname -s).
+Clone the repository in a virtual machine with Debian 12 or 13, and run this command there.
+There, './build.sh package --client' also makes a fleetctl for macOS: see docs/reference/macos.md."
+fi
+
 . scripts/debian.sh
 . scripts/conda.sh
 . scripts/libraries.sh
@@ -451,6 +458,10 @@ clean() {
 verb=${1:-}
 [ $# -gt 0 ] && shift
 case ${1:-} in -h | --help) verb=help ;; esac
+case $verb in
+  build | run | clean | '' | help | -h | --help) ;;
+  *) warn_unless_debian ;;
+esac
 case $verb in
   build) build ;;
   check) check ;;

@@ -8,6 +8,29 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
 # shellcheck disable=SC2016 # dpkg replaces the names.
 version_format='${Package} ${source:Package} ${source:Version}\n'
 
+# Prints the name of this machine's distribution, such as "Ubuntu".
+distribution() { sed -n 's/^NAME=//p' /etc/os-release 2>/dev/null | tr -d \" | grep . || echo "an unknown Linux"; }
+
+is_debian() { [[ $(distribution) = Debian* ]]; }
+
+# It only warns, because the sources of another distribution can include a mirror of Debian.
+warn_unless_debian() {
+  is_debian || say "warning: this is $(distribution), and the build takes packages from Debian. Unless apt-get has a source of Debian:
+  - build and run need none of them, and check and test skip the comparisons with upstream etcd;
+  - publish and package link this machine's OpenSSL, and cannot build for the other architecture;
+  - test-system and the long tests get no hosts with systemd.
+For all of it, use a virtual machine with Debian 12 or 13."
+}
+
+# Prints the next step for a build that got no packages of Debian.
+mirror_advice() {
+  if is_debian; then
+    echo "try again when Debian's mirrors answer"
+  else
+    echo "this is $(distribution), so use a virtual machine with Debian 12 or 13"
+  fi
+}
+
 # is_cached DIRECTORY RECIPE: succeeds if the directory is complete, and was made from this recipe.
 is_cached() { [ -d "$1" ] && [ "$(cat "$1.packages" 2>/dev/null)" = "$2" ]; }
 
@@ -79,7 +102,7 @@ debian_mirror() {
   listed_mirror Debian && return 0
   host_apt update >&2
   listed_mirror Debian && return 0
-  echo "apt-get reaches no mirror of Debian" >&2
+  echo "apt-get reaches no mirror of Debian: $(mirror_advice)" >&2
   return 1
 }
 

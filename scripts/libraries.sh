@@ -14,16 +14,16 @@ choose_libraries() {
   fi
   if [ -f "$sysroot.packages" ]; then
     libraries=$(list_libraries)
-    say "warning: using OpenSSL $(openssl_version) from $sysroot, which may be outdated: build again when Debian's mirrors answer"
+    say "warning: using OpenSSL $(openssl_version) from $sysroot, which may be outdated: $(mirror_advice)"
     return
   fi
   if is_cross_build; then
-    fail "a build for ${processor:?} needs the libraries of Debian 13: try again when Debian's mirrors answer"
+    fail "a build for ${processor:?} needs the libraries of Debian 13: $(mirror_advice)"
   fi
   sysroot=''
   need_host_libraries
   libraries=$(list_libraries)
-  say "warning: using this machine's OpenSSL $(openssl_version), which may be outdated: build again with access to Debian's mirrors"
+  say "warning: using this machine's OpenSSL $(openssl_version), which may be outdated: $(mirror_advice)"
 }
 
 # The versions are a part of the recipe, so each update of Debian replaces the directory.

@@ -9,6 +9,7 @@ internal sealed class FakeRepository : IDisposable
     // Every download fails, and nothing touches this machine or its cache. A test can replace more functions in the file "fakes".
     private const string FakeFunctions = """
         cache=$PWD/cache
+        distribution() { echo Debian GNU/Linux; }
         want() { printf 'install %s\n' "${@%%=*}" >>calls; }
         unpack() { echo "unpack $1" >>calls; return 1; }
         cached_apt() { return 1; }
