@@ -40,7 +40,7 @@ public sealed class ConfdTests : IDisposable
         Assert.InRange(Read("reloads").Count(c => c == 'r'), 2, mostReloads);
     }
 
-    // Issue 6, part 6: confd leaves no orphaned process behind. Part 7: it provides READY=1, the status file and the metrics.
+    // confd leaves no orphaned process behind. It provides READY=1, the status file and the metrics.
     [Fact]
     [LoopbackTest]
     public async Task A_running_confd_reports_its_state_and_leaves_no_process_behind()
@@ -83,7 +83,7 @@ public sealed class ConfdTests : IDisposable
         await UntilAsync(confd, "t", "1");
     }
 
-    // Issue 6, part 5: confd may use any of several nodes.
+    // confd may use any of several nodes.
     [Fact]
     public async Task A_dead_node_is_skipped()
     {
@@ -129,7 +129,7 @@ public sealed class ConfdTests : IDisposable
         Assert.Contains("unknown key ownr", validation.Error, StringComparison.Ordinal);
     }
 
-    // Issue 6, part 5: TLS and basic authentication, with the v2 API of Debian's etcd.
+    // TLS and basic authentication, with the v2 API of Debian's etcd.
     [Fact]
     public async Task Etcd_can_be_read_over_TLS_with_a_client_certificate()
     {

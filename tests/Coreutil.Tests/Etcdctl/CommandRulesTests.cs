@@ -5,7 +5,7 @@ using Coreutil.Etcd.Api;
 
 namespace Coreutil.Tests.Etcdctl;
 
-// The rules of single commands. They were recorded from upstream etcdctl or come from issue 5.
+// The rules of single commands. They were recorded from upstream etcdctl or come from etcdctl(1).
 public sealed class CommandRulesTests
 {
     private static readonly Member _member = new(0xabc, "one", ["http://p:1", "http://p:2"], ["http://c:1"]);

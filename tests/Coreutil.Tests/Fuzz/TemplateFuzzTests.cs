@@ -4,7 +4,7 @@ using Coreutil.Confd.Templates;
 
 namespace Coreutil.Tests.Fuzz;
 
-// Issue 6, part 1: the engine renders any text or refuses it with a message. No other exception leaves the engine, and it always ends.
+// The engine renders any text or refuses it with a message. No other exception leaves the engine, and it always ends.
 public sealed class TemplateFuzzTests
 {
     private const int Share = 8_000;

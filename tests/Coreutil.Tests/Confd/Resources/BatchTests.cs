@@ -14,7 +14,7 @@ public sealed class BatchTests : IDisposable
         _backend.Dispose();
     }
 
-    // Issue 6, part 6: a batch runs the same reload_cmd only once.
+    // A batch runs the same reload_cmd only once.
     [Fact]
     public async Task One_reload_serves_all_resources_that_share_it()
     {
@@ -27,7 +27,7 @@ public sealed class BatchTests : IDisposable
         Assert.Equal("123", _workshop.Read("a") + _workshop.Read("b") + _workshop.Read("c"));
     }
 
-    // Issue 6, part 6: a failed reload is repeated, although the file is already up to date.
+    // A failed reload is repeated, although the file is already up to date.
     [Fact]
     public async Task A_failed_reload_stays_due()
     {
@@ -207,7 +207,7 @@ public sealed class BatchTests : IDisposable
             (await ShellCommand.RunAsync(command, _workshop.Settings.Environment.SetItem("PATH", "/usr/sbin:/usr/bin:/sbin:/bin"), null, TimeProvider.System, CancellationToken.None)).Failure;
     }
 
-    // Issue 6, part 6: a command that exceeds its time limit is killed with all its child processes.
+    // A command that exceeds its time limit is killed with all its child processes.
     [Theory]
     [InlineData("reload_cmd", "300ms", 3600, "")]
     [InlineData("reload_cmd", "", 0.3, "")]

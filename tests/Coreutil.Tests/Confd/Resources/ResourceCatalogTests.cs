@@ -4,7 +4,7 @@ using Coreutil.Confd.Settings;
 
 namespace Coreutil.Tests.Confd.Resources;
 
-// Issue 6, part 6: a faulty edit does not stop the running confd.
+// A faulty edit does not stop the running confd.
 public sealed class ResourceCatalogTests : IDisposable
 {
     private readonly Workshop _workshop = new();

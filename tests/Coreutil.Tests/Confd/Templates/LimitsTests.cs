@@ -4,7 +4,7 @@ using Coreutil.Confd.Templates;
 
 namespace Coreutil.Tests.Confd.Templates;
 
-// Issue 6, part 1: no template can crash the process, exhaust its memory or run forever.
+// No template can crash the process, exhaust its memory or run forever.
 public sealed class LimitsTests
 {
     private const string Steps = "the template took more than 100000 steps";

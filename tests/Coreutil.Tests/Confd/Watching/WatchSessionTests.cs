@@ -35,7 +35,7 @@ public sealed class WatchSessionTests : IDisposable
         await EndAsync(session);
     }
 
-    // Issue 6, Show: ten reloads at most by default, and two with a wait setting.
+    // Ten reloads at most by default, and two with a wait setting.
     [Theory]
     [InlineData(null, 10)]
     [InlineData("300ms:10s", 2)]
@@ -56,7 +56,7 @@ public sealed class WatchSessionTests : IDisposable
         Assert.InRange(_workshop.Read("reloads").Count(c => c == 'r'), 2, mostReloads);
     }
 
-    // Issue 6, part 6: neither an invalid resource nor a broken watch stops the others.
+    // Neither an invalid resource nor a broken watch stops the others.
     [Fact]
     public async Task An_unexpected_exception_is_logged_and_the_watch_restarts()
     {
@@ -209,7 +209,7 @@ public sealed class WatchSessionTests : IDisposable
         await EndAsync(session);
     }
 
-    // Issue 22. The resources have a watch each, or share one. They have a group each, or share one.
+    // The resources have a watch each, or share one. They have a group each, or share one.
     [Theory]
     [InlineData(false, "")]
     [InlineData(true, "")]
@@ -347,7 +347,7 @@ public sealed class WatchSessionTests : IDisposable
         await EndAsync(running);
     }
 
-    // Issue 6, part 6: confd applies edits of conf.d. An invalid edit changes nothing.
+    // confd applies edits of conf.d. An invalid edit changes nothing.
     [Fact]
     public async Task A_resource_added_to_conf_d_is_rendered_and_a_bad_one_stops_nothing()
     {
