@@ -10,7 +10,6 @@ internal sealed partial class ReferencePage
     public ReferencePage(string root, string file)
     {
         string section = "";
-        string subsection = "";
         string? firstColumn = null;
         foreach (string line in File.ReadLines(Path.Combine(root, "docs", "reference", file)))
         {
@@ -18,7 +17,7 @@ internal sealed partial class ReferencePage
             {
                 string[] cells = line.Trim('|').Split('|', StringSplitOptions.TrimEntries);
                 firstColumn ??= cells[0];
-                _rows.AddRange(CodeIn(cells[0]).Select(name => new Row(section, subsection, firstColumn, name, cells)));
+                _rows.AddRange(CodeIn(cells[0]).Select(name => new Row(section, firstColumn, name, cells)));
                 continue;
             }
 
@@ -26,11 +25,6 @@ internal sealed partial class ReferencePage
             if (line.StartsWith("## ", StringComparison.Ordinal))
             {
                 section = line["## ".Length..];
-                subsection = "";
-            }
-            else if (line.StartsWith("### ", StringComparison.Ordinal))
-            {
-                subsection = line["### ".Length..];
             }
         }
     }
@@ -56,30 +50,9 @@ internal sealed partial class ReferencePage
     /// <summary>Returns the rows of all tables whose first column has this title.</summary>
     public IEnumerable<Row> Rows(string firstColumn) => _rows.Where(row => row.FirstColumn == firstColumn);
 
-    /// <summary>Lists the fields of the object under this heading, also inner ones, as <see cref="JsonPaths"/> names them.</summary>
-    public IEnumerable<string> FieldsOf(string heading) => Rows("field")
-        .Where(row => row.Subsection == heading)
-        .SelectMany(row => FieldsOfType(row.Cells[1]).Prepend("").Select(inner => $".{row.Name}{inner}"));
-
-    /// <summary>Lists the fields of the object that a cell links to. A cell without a link has none.</summary>
-    public IEnumerable<string> FieldsOfType(string cell)
-    {
-        var link = ObjectLink().Match(cell);
-        if (!link.Success)
-        {
-            return [];
-        }
-
-        string brackets = link.Groups["list"].Success ? "[]" : "";
-        return FieldsOf(link.Groups["heading"].Value).Select(path => brackets + path);
-    }
-
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex Code();
 
-    [GeneratedRegex(@"(?<list>list of )?\[(?<heading>\w+)\]\(#")]
-    private static partial Regex ObjectLink();
-
     /// <summary>One name in the first cell of a row. A row of the page can have several.</summary>
-    public sealed record Row(string Section, string Subsection, string FirstColumn, string Name, string[] Cells);
+    public sealed record Row(string Section, string FirstColumn, string Name, string[] Cells);
 }

@@ -4,7 +4,7 @@ using Coreutil.Units;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>Why a unit is not healthy, or what it waits for. docs/reference/fleet-api.md defines the codes.</summary>
+/// <summary>Why a unit is not healthy, or what it waits for. docs/reference/openapi.json defines the codes.</summary>
 public enum TroubleCode
 {
     /// <summary>A code of a later release, or an unknown text of an earlier one.</summary>

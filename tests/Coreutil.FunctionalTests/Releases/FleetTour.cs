@@ -12,7 +12,7 @@ internal static class FleetTour
 
     public static async Task RunAsync(Tour tour)
     {
-        await StartAsync(tour);
+        await StartAsync(tour, listen: "unix://{dir}/fleet.sock");
         using var handler = new SocketsHttpHandler { ConnectCallback = (_, cancel) => ConnectAsync($"{tour["dir"]}/fleet.sock", cancel) };
         using var http = new HttpClient(handler);
         tour.Http = http;
@@ -34,17 +34,17 @@ internal static class FleetTour
         }
     }
 
-    private static async Task StartAsync(Tour tour)
+    public static async Task StartAsync(Tour tour, string listen)
     {
         tour.Reserve("store", "store-peer");
         await EtcdTour.StartMemberAsync(tour, "store", "--initial-cluster store={store-peer}");
         await tour.StartAsync($"unitd {Unitctl} --unit-path {{dir}}/none");
         await tour.UntilAsync(async () => await tour.RunAsync("unitctl list-units", Unitctl) is not null, "unitd does not answer");
         tour.Write("secret.key", "this key belongs to one tour, and protects nothing");
-        tour.Write("fleet.conf", """
+        tour.Write("fleet.conf", $$"""
             etcd_servers={store}
             etcd_request_timeout=30
-            listen=unix://{dir}/fleet.sock
+            listen={{listen}}
             state_dir={dir}/fleet
             unit_manager=embedded
             docker_endpoint=unix://{dir}/none

@@ -4,6 +4,8 @@ using System.Text.Json;
 
 namespace Coreutil.FunctionalTests.Releases;
 
+internal sealed record TourAnswer(string Method, string Path, int Status, string? MediaType, string Body);
+
 /// <summary>
 /// Asks the published binary, and notes each route and JSON field that it answers with. A refused request notes nothing, so a tour also
 /// runs with an older release. <c>{name}</c> stands for a value that differs between runs, and the entries keep the name.
@@ -17,6 +19,9 @@ internal sealed class Tour
     private readonly Stack<Daemon> _daemons = [];
 
     public HttpClient Http { get; set; } = Daemon.Http;
+
+    /// <summary>The responses that had the expected status.</summary>
+    public List<TourAnswer> Answers { get; } = [];
 
     /// <summary>Levels of JSON below this depth are not noted. They depend on the moment, or describe other answers.</summary>
     public int MaxDepth { get; set; } = int.MaxValue;
@@ -113,9 +118,11 @@ internal sealed class Tour
 
         route = error is null ? route : $"{route} {error}";
         Note($"route {route}");
-        bool isEndless = reply.Content.Headers.ContentType?.MediaType == "text/event-stream";
+        string? mediaType = reply.Content.Headers.ContentType?.MediaType;
+        bool isEndless = mediaType == "text/event-stream";
         string text = isEndless ? "" : await reply.Content.ReadAsStringAsync().WaitAsync(_timeout);
         NoteFields(route, text);
+        Answers.Add(new(message.Method.Method, message.RequestUri!.AbsolutePath, (int)reply.StatusCode, mediaType, text));
         return text;
     }
 

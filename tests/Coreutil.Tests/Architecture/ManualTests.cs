@@ -29,6 +29,7 @@ public sealed partial class ManualTests
         [
             .. Directory.GetFiles(Repository.Root, "*.md"),
             .. Repository.Sources("docs", "*.md"),
+            Path.Combine(_docs, "reference", "openapi.json"),
             .. Repository.Sources("examples", "*.md"),
             .. Repository.Sources("src", "README.md"),
             .. Repository.Sources("tests", "README.md"),

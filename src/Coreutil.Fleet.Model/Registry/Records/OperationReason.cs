@@ -15,7 +15,7 @@ public sealed record OperationReason(string Code, string Text, string? Unit = nu
     public OperationReason After(TimeSpan timeout) => this with { Text = $"{Text} (after {GoDuration.Format(timeout)})" };
 }
 
-/// <summary>docs/reference/fleet-api.md explains the codes. They are texts, so that a client can read those of a later release.</summary>
+/// <summary>docs/reference/operations.md explains the codes. They are texts, so that a client can read those of a later release.</summary>
 public static class ReasonCode
 {
     public const string UnitFailed = "unit-failed";

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Coreutil.Tests.Applets.Fleetd;
-using Coreutil.Tests.Shared;
+using Coreutil.Tests.Fleet.Api.OpenApi;
 using Coreutil.Units.Files;
 using static Coreutil.Tests.Cluster.TestNodes;
 
@@ -97,14 +97,7 @@ public sealed partial class CallerTableTests
         }
     }
 
-    private static IEnumerable<RouteRow> RoutesOfPage()
-    {
-        foreach (string[] words in new ReferencePage(Repository.Root, "fleet-api.md").Rows("route").Select(row => row.Name.Split(' ')))
-        {
-            bool isAtTop = words[1] is "/" or "/metrics" || words[1].StartsWith("/x-page", StringComparison.Ordinal);
-            yield return new("fleet", words[0], isAtTop ? words[1] : $"/fleet/v1{words[1]}");
-        }
-    }
+    private static IEnumerable<RouteRow> RoutesOfPage() => ApiRoute.All.Select(route => new RouteRow("fleet", route.Method, route.Path));
 
     // The first path of a method, or else its name.
     [GeneratedRegex(@"(\[|PathsOf\()""(?<end>[a-z/-]+)""|/(?<end>\w+)"", \[\]")]

@@ -1,3 +1,5 @@
+using Coreutil.Tests.Shared;
+
 namespace Coreutil.Tests.Cluster.Callers;
 
 /// <summary>A request of callers.txt, which describes its own format.</summary>
@@ -28,14 +30,7 @@ internal sealed record RouteRow(string Server, string Method, string Pattern, st
         return rows;
     }
 
-    public bool Covers(string method, string path)
-    {
-        string[] own = Pattern.Split('?')[0].Split('/');
-        string[] other = path.Split('?')[0].Split('/');
-        return method == Method && own.Length == other.Length && own.Zip(other).All(pair => Fits(pair.First, pair.Second));
-
-        static bool Fits(string pattern, string word) => pattern.StartsWith('{') || pattern == word;
-    }
+    public bool Covers(string method, string path) => method == Method && PathTemplate.Fits(Pattern, path);
 
     public override string ToString() => $"{Server} {Method} {Pattern} {Body}";
 }

@@ -2,7 +2,7 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Tests.Fleet.Registry;
 
-// docs/reference/fleet-api.md, x-trouble-code.
+// docs/reference/openapi.json, x-trouble-code.
 public sealed class TroubleJsonTests
 {
     [Theory]
