@@ -2,17 +2,33 @@ using System.ComponentModel;
 
 namespace Coreutil.Core.Files;
 
-/// <summary>Finds programs in PATH only. .NET also searches the current directory, where another user may have left a program of the same name.</summary>
+/// <summary>Finds the host's programs. .NET would also search the current directory, where another user may have left one.</summary>
 public static class ProgramPath
 {
     private const int NoSuchFile = 2;
+    private const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <exception cref="Win32Exception">The program is missing. The start of a process reports this with the same type.</exception>
     public static string Find(string name) => TryFind(name) ?? throw new Win32Exception(NoSuchFile);
 
-    public static string? TryFind(string name) => name.Contains('/', StringComparison.Ordinal)
+    public static string? TryFind(string name) =>
+        TryFindIn(ListDirectories(Environment.GetEnvironmentVariable("PATH"), Environment.ProcessPath), name);
+
+    /// <summary>A name with a slash is a path already.</summary>
+    public static string? TryFindIn(IEnumerable<string> directories, string name) => name.Contains('/', StringComparison.Ordinal)
         ? name
-        : (Environment.GetEnvironmentVariable("PATH") ?? "/usr/sbin:/usr/bin:/sbin:/bin").Split(':').Where(directory => directory.StartsWith('/'))
-            .Select(directory => Path.Combine(directory, name))
-            .FirstOrDefault(path => File.Exists(path) && File.GetUnixFileMode(path).HasFlag(UnixFileMode.UserExecute));
+        : directories.Select(directory => Path.Combine(directory, name)).FirstOrDefault(IsExecutable);
+
+    private static bool IsExecutable(string path) => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0;
+
+    /// <summary>With a read-only /usr, programs are in /opt/bin, which a service's PATH lacks. cron's PATH lacks /usr/sbin.</summary>
+    internal static IEnumerable<string> ListDirectories(string? path, string? ownProgram)
+    {
+        string[] further = [Path.GetDirectoryName(ownProgram) ?? "", "/opt/bin", "/usr/sbin"];
+        var named = (path ?? "/usr/sbin:/usr/bin:/sbin:/bin").Split(':').Where(directory => directory.StartsWith('/'));
+        return named.Concat(further.Where(IsOnlyForOwner));
+    }
+
+    private static bool IsOnlyForOwner(string directory) =>
+        Directory.Exists(directory) && (File.GetUnixFileMode(directory) & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) == 0;
 }

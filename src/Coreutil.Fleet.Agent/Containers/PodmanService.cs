@@ -1,6 +1,6 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.Sockets;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 
@@ -77,17 +77,12 @@ internal sealed class PodmanService(string program, TimeProvider time) : IDispos
         // Only the owner can enter a temporary directory. Whoever reaches the socket can run any container.
         string directory = Directory.CreateTempSubdirectory("fleetd-podman-").FullName;
         string socket = Path.Combine(directory, "podman.sock");
-        try
-        {
-            var start = EngineClient.StartInfoOf(program, ["system", "service", IdleLimit, $"unix://{socket}"]);
-            var process = Process.Start(start)!;
-            return new(process, socket, DescribeEndAsync(process));
-        }
-        catch (Win32Exception failure)
+        var process = EngineClient.StartInfoOf(program, ["system", "service", IdleLimit, $"unix://{socket}"]).Start(failure =>
         {
             Directory.Delete(directory);
-            throw new IOException($"cannot run {program}: {failure.Message}: install it in a directory of fleetd's PATH");
-        }
+            return new IOException($"cannot run {program}: {failure.Message}: install it in a directory of fleetd's PATH");
+        });
+        return new(process, socket, DescribeEndAsync(process));
     }
 
     private static async Task<string> DescribeEndAsync(Process process)

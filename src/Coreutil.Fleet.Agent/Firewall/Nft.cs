@@ -22,7 +22,6 @@ public interface INftables
 /// <summary>Uses the program nft.</summary>
 public sealed class Nft : INftables
 {
-    private const string Missing = "nft is missing: install nftables";
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Returns why this machine cannot filter, or null. It changes nothing.</summary>
@@ -51,9 +50,9 @@ public sealed class Nft : INftables
             return "that needs root";
         }
 
-        if (FindProgram() is null)
+        if (ProgramPath.TryFind("nft") is null)
         {
-            return Missing;
+            return "nft is missing: install nftables";
         }
 
         try
@@ -94,13 +93,10 @@ public sealed class Nft : INftables
         throw new IOException(reason.Length > 0 ? $"nft says \"{reason}\"" : $"nft has hung or failed (exit code {process.ExitCode})");
     }
 
-    /// <summary>The PATH of <c>su</c> or cron lacks /usr/sbin.</summary>
-    private static string? FindProgram() => ProgramPath.TryFind("nft") ?? (File.Exists("/usr/sbin/nft") ? "/usr/sbin/nft" : null);
-
-    private static Process Start(string[] arguments) => new ProcessStartInfo(FindProgram() ?? throw new IOException(Missing), arguments)
+    private static Process Start(string[] arguments) => new ProcessStartInfo("nft", arguments)
     {
         RedirectStandardInput = true,
         RedirectStandardOutput = true,
         RedirectStandardError = true,
-    }.Start(failure => new IOException($"cannot run nft: {failure.Message}", failure));
+    }.Start(failure => new IOException($"cannot run nft ({failure.Message}): install nftables", failure));
 }

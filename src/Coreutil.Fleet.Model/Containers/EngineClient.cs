@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Diagnostics;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
@@ -92,32 +91,24 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
         return last;
     }
 
-    /// <exception cref="Win32Exception">The program is missing.</exception>
     public static ProcessStartInfo StartInfoOf(string program, IEnumerable<string> arguments)
     {
-        var start = new ProcessStartInfo(ProgramPath.Find(program), arguments) { RedirectStandardError = true };
+        var start = new ProcessStartInfo(program, arguments) { RedirectStandardError = true };
         Array.ForEach(_variablesOfUnit, variable => start.Environment.Remove(variable));
         return start;
     }
 
     private Process Start(string[] arguments)
     {
-        try
+        var start = StartInfoOf(Command[0], [.. Command[1..], .. arguments]);
+        start.WorkingDirectory = Directory;
+        start.RedirectStandardInput = true;
+        start.RedirectStandardOutput = true;
+        foreach (var (name, value) in Environment)
         {
-            var start = StartInfoOf(Command[0], [.. Command[1..], .. arguments]);
-            start.WorkingDirectory = Directory;
-            start.RedirectStandardInput = true;
-            start.RedirectStandardOutput = true;
-            foreach (var (name, value) in Environment)
-            {
-                start.Environment[name] = value;
-            }
+            start.Environment[name] = value;
+        }
 
-            return Process.Start(start)!;
-        }
-        catch (Win32Exception failure)
-        {
-            throw new EngineException($"cannot run {Command[0]}: {failure.Message}", failure);
-        }
+        return start.Start(failure => new EngineException($"cannot run {Command[0]}: {failure.Message}", failure));
     }
 }

@@ -21,7 +21,7 @@ internal static class HostCommand
         }
         finally
         {
-            End(process);
+            process.Kill();
         }
     }
 
@@ -45,19 +45,11 @@ internal static class HostCommand
         }
         finally
         {
-            End(process);
+            process.Kill();
         }
     }
 
     private static Process Start(string program, IEnumerable<string> arguments) =>
         new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
             .Start(missing => new SystemdException($"cannot run {program}: {missing.Message}", missing));
-
-    private static void End(Process process)
-    {
-        if (!process.HasExited)
-        {
-            process.Kill();
-        }
-    }
 }

@@ -4,6 +4,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Files;
 using Coreutil.Core.Go;
 using Coreutil.Core.Linux;
 using Coreutil.Etcd.Api;
@@ -106,20 +107,12 @@ internal sealed class WatchPrograms(ImmutableArray<string> program, AppletContex
     /// <summary>Finds the program. A name without a slash is searched only in PATH, never in the working directory.</summary>
     private string Find(string name)
     {
-        if (name.Contains('/', StringComparison.Ordinal))
-        {
-            return name;
-        }
-
         if (name.Length == 0)
         {
             throw new EtcdctlFailure("exec: no command", EtcdctlExit.BadArguments);
         }
 
-        const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
-        return (context.Variable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries)
-            .Select(directory => Path.Combine(directory, name))
-            .FirstOrDefault(path => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0)
+        return ProgramPath.TryFindIn((context.Variable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries), name)
             ?? throw new EtcdctlFailure($"exec: {GoQuote.Quote(name)}: executable file not found in $PATH", EtcdctlExit.BadArguments);
     }
 }
