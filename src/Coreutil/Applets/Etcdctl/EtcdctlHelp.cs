@@ -10,6 +10,9 @@ internal sealed class EtcdctlHelp(
     CommandLineStyle style, string programName, string version, AppletContext context, bool isStrict, HandOver handOver)
 {
     private const string Indent = "   ";
+
+    /// <summary>The short flags of etcdctl 3.4, which the help of etcdctl 2.3 lacks.</summary>
+    private static readonly string[] _laterNames = ["-f", "-q", "-r", "--rw"];
     private static readonly string[] _helpRow = [Indent + "--help, -h", "show help"];
     private static readonly string[] _versionRow = [Indent + "--version, -v", "print the version"];
     private static readonly string[] _helpCommandRow = [Indent + "help, h", "Shows a list of commands or help for one command"];
@@ -135,7 +138,7 @@ internal sealed class EtcdctlHelp(
     private static string Label(Option option)
     {
         var names = Listed.Names(option).ToArray();
-        string all = string.Join(", ", names);
+        string all = string.Join(", ", names.Except(_laterNames));
         return option.ValueType switch
         {
             var type when type == typeof(bool) => all,

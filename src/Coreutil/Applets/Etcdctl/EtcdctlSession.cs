@@ -77,22 +77,34 @@ internal sealed class EtcdctlSession(AppletContext context)
 
     public EtcdctlConnection Connection(ParseResult parsed) => new(this, parsed);
 
-    /// <summary>Runs a command on the keys, within --total-timeout.</summary>
-    public Task<int> OnKeysAsync(ParseResult parsed, Func<IKeysApi, CancellationToken, Task<int>> run, CancellationToken cancel) =>
-        TryAsync(() => WithinTotalTimeoutAsync(parsed, async limit => await OnClientAsync(parsed, (client, inner) => run(client.Keys, inner), limit, limit), cancel), cancel);
+    /// <summary>Returns the command with an action on the keys, which must end within --total-timeout.</summary>
+    public Command OnKeys(Command command, Func<ParseResult, IKeysApi, CancellationToken, Task> run)
+    {
+        command.SetAction((parsed, cancel) =>
+        {
+            return TryAsync(() => WithinTotalTimeoutAsync(parsed, limit => OnClientAsync(parsed, RunAsync, limit, limit), cancel), cancel);
+
+            async Task<int> RunAsync(EtcdctlClient client, CancellationToken limit)
+            {
+                await run(parsed, client.Keys, limit);
+                return ExitCode.Success;
+            }
+        });
+        return command;
+    }
 
     /// <summary>Runs a command on the keys without a time limit, such as an import. Only the connection is limited.</summary>
     public Task<int> OnUnlimitedAsync(
         ParseResult parsed, Func<EtcdctlClient, CancellationToken, Task<int>> run, CancellationToken cancel) =>
         TryAsync(() => WithinTotalTimeoutAsync(parsed, limit => OnClientAsync(parsed, run, limit, cancel), cancel), cancel);
 
-    /// <summary>Runs a command that watches keys. Only the connection has a time limit.</summary>
-    public Task<int> OnWatchedKeysAsync(ParseResult parsed, Func<IKeysApi, CancellationToken, Task<int>> run, CancellationToken cancel)
+    /// <summary>Returns the command with an action that watches keys. Only the connection has a time limit.</summary>
+    public Command OnWatchedKeys(Command command, Func<ParseResult, IKeysApi, CancellationToken, Task<int>> run)
     {
-        return TryAsync(() => WithinTotalTimeoutAsync(parsed, limit => OnClientAsync(parsed, WatchAsync, limit, cancel), cancel), cancel);
+        command.SetAction((parsed, cancel) => OnUnlimitedAsync(parsed, (client, stop) => run(parsed, KeysOf(client), stop), cancel));
+        return command;
 
-        Task<int> WatchAsync(EtcdctlClient client, CancellationToken unlimited) =>
-            run(client.WatchedKeys(cause => context.Error.WriteLine($"etcdctl: {cause}")), unlimited);
+        IKeysApi KeysOf(EtcdctlClient client) => client.WatchedKeys(cause => context.Error.WriteLine($"etcdctl: {cause}"));
     }
 
     /// <summary>Runs a command on whole trees. Unless --timeout is set, a reply may take a minute.</summary>

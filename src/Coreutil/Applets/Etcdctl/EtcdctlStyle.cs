@@ -114,18 +114,8 @@ internal sealed class EtcdctlStyle(string programName, string version) : Command
 
     private static Command? Find(Command parent, string name) => parent.Subcommands.FirstOrDefault(command => command.Name == name);
 
-    private static Option<bool>? OneOf(string name, params ReadOnlySpan<Option<bool>> options)
-    {
-        foreach (var option in options)
-        {
-            if (GoFlags.Names(option).Contains(name))
-            {
-                return option;
-            }
-        }
-
-        return null;
-    }
+    private static Option<bool>? OneOf(string name, params Option<bool>[] options) =>
+        Array.Find(options, option => GoFlags.Names(option).Contains(name));
 
     private static string? ValueOf(GoFlagResult.Parsed parsed, string name) =>
         parsed.Flags.LastOrDefault(flag => flag.Option.Name == $"--{name}").Value is { Length: > 0 } value ? value : null;

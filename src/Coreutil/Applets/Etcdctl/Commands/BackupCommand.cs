@@ -19,7 +19,8 @@ internal static class BackupCommand
         from.Hidden = true;
         var snapshot = Text("--snapshot", "File of 'snapshot save' of etcdctl 3: unpack it into the directory that is the argument");
         snapshot.Hidden = true;
-        var command = new Command("backup", "backup an etcd directory") { words, data, wal, backup, backupWal, from, snapshot };
+        var withV3 = new Option<bool>("--with-v3") { Description = "Ignored, because each backup has the keys of v3", Hidden = true };
+        var command = new Command("backup", "backup an etcd directory") { words, data, wal, backup, backupWal, from, snapshot, withV3 };
         command.SetAction((parsed, cancel) => session.TryAsync(() => RunAsync(parsed, cancel), cancel));
         return command;
 

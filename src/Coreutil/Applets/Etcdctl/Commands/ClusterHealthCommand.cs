@@ -18,7 +18,7 @@ internal static class ClusterHealthCommand
     public static Command Create(EtcdctlSession session)
     {
         var words = EtcdctlSession.Words(" ");
-        var forever = new Option<bool>("--forever") { Description = "forever check the health every 10 second until CTRL+C" };
+        var forever = new Option<bool>("--forever", "-f") { Description = "forever check the health every 10 second until CTRL+C" };
         var command = new Command("cluster-health", "check the health of the etcd cluster") { words, forever };
         command.SetAction((parsed, cancel) => session.TryAsync(() => RunAsync(session, parsed, parsed.GetValue(forever), cancel), cancel));
         return command;

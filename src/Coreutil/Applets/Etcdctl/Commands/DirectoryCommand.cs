@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
@@ -17,27 +16,18 @@ internal static class DirectoryCommand
     public static Command CreateUpdatedir(EtcdctlSession session) =>
         Create(session, "updatedir", "update an existing directory", "<key> <value>", prevExist: true);
 
-    internal static async Task<int> RunAsync(IKeysApi keys, KeyPrinter? printer, string key, SetOptions options, CancellationToken cancel)
-    {
-        var made = await keys.SetAsync(key, null, options, cancel);
-        printer?.Print(made);
-        return ExitCode.Success;
-    }
-
     private static Command Create(EtcdctlSession session, string name, string description, string usage, bool? prevExist)
     {
         var words = EtcdctlSession.Words(usage);
         var ttl = WriteCommand.TtlOption();
-        var command = new Command(name, description) { words, ttl };
-        command.SetAction((parsed, cancel) => session.OnKeysAsync(
-            parsed,
-            (keys, limit) => RunAsync(
-                keys,
-                session.IsStrictJson(parsed) ? session.Printer(parsed) : null,
-                EtcdctlSession.Key(parsed.GetRequiredValue(words)),
-                new SetOptions(WriteCommand.Ttl(parsed.GetValue(ttl)), prevExist, IsDirectory: true),
-                limit),
-            cancel));
-        return command;
+        return session.OnKeys(new(name, description) { words, ttl }, async (parsed, keys, cancel) =>
+        {
+            var options = new SetOptions(WriteCommand.Ttl(parsed.GetValue(ttl)), prevExist, IsDirectory: true);
+            var made = await keys.SetAsync(EtcdctlSession.Key(parsed.GetRequiredValue(words)), null, options, cancel);
+            if (session.IsStrictJson(parsed))
+            {
+                session.Printer(parsed).Print(made);
+            }
+        });
     }
 }

@@ -13,20 +13,16 @@ internal static class ExecWatchCommand
     {
         var words = EtcdctlSession.Words("<key> <command> [args...]");
         var after = WatchCommand.AfterOption();
-        var recursive = new Option<bool>("--recursive") { Description = "watch all values for key and child keys" };
+        var recursive = new Option<bool>("--recursive", "-r") { Description = "watch all values for key and child keys" };
         var command = new Command("exec-watch", "watch a key for changes and exec an executable") { words, after, recursive };
-        command.SetAction((parsed, cancel) => session.OnWatchedKeysAsync(
-            parsed,
-            async (keys, unlimited) =>
-            {
-                var (key, program) = Split(parsed.GetRequiredValue(words));
-                await using var programs = new WatchPrograms(program, session.Context);
-                var changes = new EventStream(keys, session.Context.Time)
-                    .FollowAsync(key, parsed.GetValue(recursive), WatchCommand.FirstIndex(parsed.GetValue(after)), unlimited);
-                return await RunAsync(changes, programs, session.Context);
-            },
-            cancel));
-        return command;
+        return session.OnWatchedKeys(command, async (parsed, keys, cancel) =>
+        {
+            var (key, program) = Split(parsed.GetRequiredValue(words));
+            await using var programs = new WatchPrograms(program, session.Context);
+            var changes = new EventStream(keys, session.Context.Time)
+                .FollowAsync(key, parsed.GetValue(recursive), WatchCommand.FirstIndex(parsed.GetValue(after)), cancel);
+            return await RunAsync(changes, programs, session.Context);
+        });
     }
 
     /// <summary>Splits the arguments into the key and the program. The dashes between them are optional.</summary>

@@ -11,29 +11,34 @@ internal static class GetCommand
     {
         var words = EtcdctlSession.Words("<key>");
         var sort = new Option<bool>("--sort") { Description = "returns result in sorted order" };
-        var quorum = new Option<bool>("--quorum") { Description = "require quorum for get request" };
+        var quorum = new Option<bool>("--quorum", "-q") { Description = "require quorum for get request" };
         var command = new Command("get", "retrieve the value of a key") { words, sort, quorum };
-        command.SetAction((parsed, cancel) => session.OnKeysAsync(
-            parsed,
-            (keys, limit) => RunAsync(
-                keys, session.Printer(parsed), new(EtcdctlSession.Key(parsed.GetRequiredValue(words)), parsed.GetValue(sort), parsed.GetValue(quorum)), limit),
-            cancel));
-        return command;
+        return session.OnKeys(command, async (parsed, keys, cancel) =>
+        {
+            var options = new GetOptions(IsSorted: parsed.GetValue(sort), IsQuorum: parsed.GetValue(quorum), NeedsTtl: true);
+            var found = await ReadAsync(keys, session.Context, EtcdctlSession.Key(parsed.GetRequiredValue(words)), options, cancel);
+            if (found.Node.IsDirectory)
+            {
+                throw EtcdctlFailure.BadArguments($"{found.Node.Key}: is a directory");
+            }
+
+            session.Printer(parsed).Print(found);
+        });
     }
 
-    internal static async Task<int> RunAsync(IKeysApi keys, KeyPrinter printer, Request request, CancellationToken cancel)
+    private static async Task<KeyResponse> ReadAsync(
+        IKeysApi keys, AppletContext context, string key, GetOptions options, CancellationToken cancel)
     {
-        var options = new GetOptions(IsSorted: request.IsSorted, IsQuorum: request.IsQuorum, NeedsTtl: true);
         try
         {
-            return await PrintAsync(printer, await keys.GetAsync(request.Key, options, cancel));
+            return await keys.GetAsync(key, options, cancel);
         }
-        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound && printer.Context.ErrorTerminal is not null)
+        catch (EtcdException missing) when (missing.Error.Code == EtcdErrorCode.KeyNotFound && context.ErrorTerminal is not null)
         {
-            if (await MayBeOfV3Async(keys, printer.Context, request.Key, cancel))
+            if (await MayBeOfV3Async(keys, context, key, cancel))
             {
-                await printer.Context.Error.WriteLineAsync(
-                    $"etcdctl: this get of etcdctl 2 reads /{request.Key}: for the key of a put, run 'etcdctl3 get {request.Key}'");
+                await context.Error.WriteLineAsync(
+                    $"etcdctl: this get of etcdctl 2 reads /{key}: for the key of a put, run 'etcdctl3 get {key}'");
             }
 
             throw;
@@ -54,18 +59,4 @@ internal static class GetCommand
             return false;
         }
     }
-
-    private static async Task<int> PrintAsync(KeyPrinter printer, KeyResponse found)
-    {
-        if (found.Node.IsDirectory)
-        {
-            await printer.Context.Error.WriteLineAsync($"{found.Node.Key}: is a directory");
-            return EtcdctlExit.BadArguments;
-        }
-
-        printer.Print(found);
-        return ExitCode.Success;
-    }
-
-    internal sealed record Request(string Key, bool IsSorted, bool IsQuorum);
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
@@ -12,26 +11,15 @@ internal static class MkCommand
         var inOrder = new Option<bool>("--in-order") { Description = "create in-order key under directory <key>" };
         var ttl = WriteCommand.TtlOption();
         var command = new Command("mk", "make a new key with a given value") { argument, inOrder, ttl };
-        command.SetAction((parsed, cancel) => session.OnKeysAsync(
-            parsed,
-            async (keys, limit) =>
-            {
-                string[] words = parsed.GetRequiredValue(argument);
-                var request = new Request(
-                    EtcdctlSession.Key(words), await session.ValueAsync(words, limit), WriteCommand.Ttl(parsed.GetValue(ttl)), parsed.GetValue(inOrder));
-                return await RunAsync(keys, session.Printer(parsed), request, limit);
-            },
-            cancel));
-        return command;
+        return session.OnKeys(command, async (parsed, keys, cancel) =>
+        {
+            string[] words = parsed.GetRequiredValue(argument);
+            string key = EtcdctlSession.Key(words);
+            string value = await session.ValueAsync(words, cancel);
+            var lifetime = WriteCommand.Ttl(parsed.GetValue(ttl));
+            session.Printer(parsed).Print(parsed.GetValue(inOrder)
+                ? await keys.CreateInOrderAsync(key, value, lifetime, cancel)
+                : await keys.SetAsync(key, value, new SetOptions(lifetime, PrevExist: false), cancel));
+        });
     }
-
-    internal static async Task<int> RunAsync(IKeysApi keys, KeyPrinter printer, Request request, CancellationToken cancel)
-    {
-        printer.Print(request.IsInOrder
-            ? await keys.CreateInOrderAsync(request.Key, request.Value, request.Ttl, cancel)
-            : await keys.SetAsync(request.Key, request.Value, new SetOptions(request.Ttl, PrevExist: false), cancel));
-        return ExitCode.Success;
-    }
-
-    internal sealed record Request(string Key, string Value, TimeSpan? Ttl, bool IsInOrder);
 }

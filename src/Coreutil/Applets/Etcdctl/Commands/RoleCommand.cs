@@ -88,7 +88,7 @@ internal static class RoleCommand
         var path = new Option<string>("--path") { Description = $"{help[0]} for the role to access" };
         var read = new Option<bool>("--read") { Description = $"{help[1]} access" };
         var write = new Option<bool>("--write") { Description = $"{help[2]} access" };
-        var both = new Option<bool>("--readwrite") { Description = $"{help[3]} access" };
+        var both = new Option<bool>("--readwrite", "--rw") { Description = $"{help[3]} access" };
         return session.DefineOnAuth(
             new(name, description) { path, read, write, both },
             usage: "<role>",
@@ -103,17 +103,13 @@ internal static class RoleCommand
             });
     }
 
-    private static Command OfRole(EtcdctlSession session, string name, string usage, string description, Func<IAuthApi, string, CancellationToken, Task<string>> change)
-    {
-        return session.DefineOnAuth(
-            new(name, description),
+    private static Command OfRole(
+        EtcdctlSession session, string name, string usage, string help, Func<IAuthApi, string, CancellationToken, Task<string>> change) =>
+        session.DefineOnAuth(
+            new(name, help),
             usage,
             (_, words) => NameOf(words),
-            async (parsed, roles, role, limit) =>
-            {
-                session.AnswerChange(parsed, await change(roles, role, limit), name, "role", role);
-            });
-    }
+            async (parsed, roles, role, limit) => session.AnswerChange(parsed, await change(roles, role, limit), name, "role", role));
 
     private static async Task<bool> ExistsAsync(IAuthApi roles, string role, CancellationToken cancel)
     {

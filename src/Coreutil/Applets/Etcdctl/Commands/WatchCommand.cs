@@ -9,19 +9,16 @@ internal static class WatchCommand
     public static Command Create(EtcdctlSession session)
     {
         var words = EtcdctlSession.Words("<key>");
-        var forever = new Option<bool>("--forever") { Description = "forever watch a key until CTRL+C" };
+        var forever = new Option<bool>("--forever", "-f") { Description = "forever watch a key until CTRL+C" };
         var after = AfterOption();
-        var recursive = new Option<bool>("--recursive") { Description = "returns all values for key and child keys" };
+        var recursive = new Option<bool>("--recursive", "-r") { Description = "returns all values for key and child keys" };
         var command = new Command("watch", "watch a key for changes") { words, forever, after, recursive };
-        command.SetAction((parsed, cancel) => session.OnWatchedKeysAsync(
-            parsed,
-            (keys, unlimited) => RunAsync(
-                keys,
-                session.Printer(parsed),
-                new(EtcdctlSession.Key(parsed.GetRequiredValue(words)), parsed.GetValue(recursive), parsed.GetValue(forever), FirstIndex(parsed.GetValue(after))),
-                unlimited),
-            cancel));
-        return command;
+        return session.OnWatchedKeys(command, (parsed, keys, cancel) =>
+        {
+            string key = EtcdctlSession.Key(parsed.GetRequiredValue(words));
+            var request = new Request(key, parsed.GetValue(recursive), parsed.GetValue(forever), FirstIndex(parsed.GetValue(after)));
+            return RunAsync(keys, session.Printer(parsed), request, cancel);
+        });
     }
 
     public static Option<long> AfterOption() => new("--after-index") { Description = "watch after the given index", HelpName = "0" };

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
@@ -28,16 +27,10 @@ internal static class WriteCommand
         var previousValue = new Option<string>("--swap-with-value") { Description = "previous value" };
         var previousIndex = new Option<long>("--swap-with-index") { Description = "previous index", HelpName = "0" };
         var command = new Command("set", SetHelp) { words, ttl, previousValue, previousIndex };
-        command.SetAction((parsed, cancel) => RunAsync(
-            session,
-            parsed,
-            words,
-            new(
-                Ttl(parsed.GetValue(ttl)),
-                PrevValue: parsed.GetValue(previousValue) is { Length: > 0 } value ? value : null,
-                PrevIndex: unchecked((ulong)parsed.GetValue(previousIndex))),
-            cancel));
-        return command;
+        return WithWrite(session, command, words, parsed => new(
+            Ttl(parsed.GetValue(ttl)),
+            PrevValue: parsed.GetValue(previousValue) is { Length: > 0 } value ? value : null,
+            PrevIndex: unchecked((ulong)parsed.GetValue(previousIndex))));
     }
 
     public static Command CreateUpdate(EtcdctlSession session)
@@ -45,8 +38,7 @@ internal static class WriteCommand
         var words = EtcdctlSession.Words("<key> <value>");
         var ttl = TtlOption();
         var command = new Command("update", "update an existing key with a given value") { words, ttl };
-        command.SetAction((parsed, cancel) => RunAsync(session, parsed, words, new(Ttl(parsed.GetValue(ttl)), PrevExist: true), cancel));
-        return command;
+        return WithWrite(session, command, words, parsed => new(Ttl(parsed.GetValue(ttl)), PrevExist: true));
     }
 
     public static Option<long> TtlOption() => new("--ttl") { Description = "key time-to-live", HelpName = "0" };
@@ -54,22 +46,13 @@ internal static class WriteCommand
     /// <summary>Converts the TTL option. Zero means "never expires". The API has no such value, so the TTL is left out.</summary>
     public static TimeSpan? Ttl(long seconds) => seconds <= 0 ? null : TimeSpan.FromSeconds(Math.Min(seconds, LongestTtl));
 
-    internal static async Task<int> RunAsync(IKeysApi keys, KeyPrinter printer, Request request, CancellationToken cancel)
-    {
-        printer.Print(await keys.SetAsync(request.Key, request.Value, request.Options, cancel));
-        return ExitCode.Success;
-    }
-
-    private static Task<int> RunAsync(EtcdctlSession session, ParseResult parsed, Argument<string[]> argument, SetOptions options, CancellationToken cancel) =>
-        session.OnKeysAsync(
-            parsed,
-            async (keys, limit) =>
-            {
-                string[] words = parsed.GetRequiredValue(argument);
-                var request = new Request(EtcdctlSession.Key(words), await session.ValueAsync(words, limit), options);
-                return await RunAsync(keys, session.Printer(parsed), request, limit);
-            },
-            cancel);
-
-    internal sealed record Request(string Key, string Value, SetOptions Options);
+    private static Command WithWrite(
+        EtcdctlSession session, Command command, Argument<string[]> argument, Func<ParseResult, SetOptions> readOptions) =>
+        session.OnKeys(command, async (parsed, keys, cancel) =>
+        {
+            string[] words = parsed.GetRequiredValue(argument);
+            string key = EtcdctlSession.Key(words);
+            string value = await session.ValueAsync(words, cancel);
+            session.Printer(parsed).Print(await keys.SetAsync(key, value, readOptions(parsed), cancel));
+        });
 }
