@@ -165,7 +165,7 @@ internal sealed class FleetMember
         var repairs = new UnitRepairs(_time);
         var retries = new UnitRetries(ground.Manager, Units, _time, _log);
         var secrets = ground.Members ?? new StoredSecrets(ground.SecretKeys, Registry);
-        string secretsDirectory = Path.GetFullPath(Path.Combine(config.CredentialsDirectory, _id));
+        string secretsDirectory = Path.GetFullPath(Path.Combine(config.CredentialsDirectory, LocalId));
         var credentials = new CredentialFiles(secretsDirectory, secrets)
         {
             ManagerLimit = ground.Manager.CredentialsLimit,
@@ -190,10 +190,10 @@ internal sealed class FleetMember
         {
             Images = new(containerEngine, new(config.FetchDirectory, uploads), new(_time), secretsDirectory, cache.ReadSecret)
             {
-                MachineId = _id,
+                MachineId = LocalId,
                 Volumes = new(Path.Combine(config.StateDirectory, "image-volumes")),
             };
-            _engineCare = new(Images, _id, _time, _log) { ListLeftBehind = Workloads.ListLeftBehindAsync };
+            _engineCare = new(Images, LocalId, _time, _log) { ListLeftBehind = Workloads.ListLeftBehindAsync };
         }
 
         var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log)
@@ -201,7 +201,7 @@ internal sealed class FleetMember
             Fetch = ground.Fetch,
             Ports = Proxies?.Ports,
             Images = Images,
-            ReadHost = () => new(_id, UnitPorts.FindPublishable(Presence.PublicIp), HasSystemd: ground.Manager is SystemdUnitManager)
+            ReadHost = () => new(LocalId, UnitPorts.FindPublishable(Presence.PublicIp), HasSystemd: ground.Manager is SystemdUnitManager)
             {
                 OomScore = OomScore.Raised,
             },
@@ -295,6 +295,8 @@ internal sealed class FleetMember
 
     /// <summary>Completes when the machine is registered for the first time.</summary>
     public Task Registered => _registered.Task;
+
+    private string LocalId => _config.LocalId ?? _id;
 
     /// <summary>Follows the store. It continues while the machine leaves the cluster.</summary>
     public Task WatchAsync(CancellationToken cancel) => Task.WhenAll(Mirror.RunAsync(cancel), Watch.RunAsync(cancel));
@@ -393,7 +395,7 @@ internal sealed class FleetMember
     }
 
     private PreviewData CreatePreviewData(MachineEngine engine, IKeysApi keys, RegistryKeys paths) =>
-        new(new(engine.Use, _id, _time), Path.Combine(_config.StateDirectory, "previews"), keys, paths, _id, _time, _log)
+        new(new(engine.Use, LocalId, _time), Path.Combine(_config.StateDirectory, "previews"), keys, paths, _id, _time, _log)
         {
             ListLoaded = () => Units.Current.Select(unit => UnitPlaces.Of(unit.Key, unit.Value.Text ?? "", imageVolumes: [])),
             OnDeleted = place =>

@@ -8,6 +8,7 @@ using Coreutil.Core.Net;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Settings;
 
@@ -24,6 +25,10 @@ public sealed class NodeMember(NodeRequest request)
     private bool IsAlone => Files.Address is null;
 
     internal string StoreDirectory => Path.Combine(request.DataDirectory, "etcd");
+
+    private string LocalIdFile => Path.Combine(request.DataDirectory, "local-id");
+
+    private string? LocalId => File.Exists(LocalIdFile) ? File.ReadAllText(LocalIdFile).Trim() : null;
 
     /// <summary>Creates the data directory, joins the requested cluster, and issues the certificate of this member.</summary>
     /// <param name="report">Receives a line for each warning.</param>
@@ -49,6 +54,13 @@ public sealed class NodeMember(NodeRequest request)
         await (decision.Way == EntryWay.Join ? JoinAsync(request.Join!, report, time, cancel) : ContinueAsync(cancel));
         Files.Prepare(request.Member, ReadMachineId(), new FleetConfig().EtcdKeyPrefix);
         TryOpenForGroup();
+
+        // fleetd removes the secrets, downloads and containers that it does not need, so a new node gets its own on the host.
+        // A node of an earlier release keeps the old places, because its loaded units name them.
+        if (LocalId is null && !NodeRequest.HasRunIn(request.DataDirectory))
+        {
+            AtomicFile.WriteAllText(LocalIdFile, $"node-{UnitText.HashOf(Path.GetFullPath(request.DataDirectory))[..12]}\n");
+        }
     }
 
     /// <summary>Waits for a group that was missing at the start, of which fleetd warns. Ends only when it is cancelled.</summary>
@@ -185,7 +197,10 @@ public sealed class NodeMember(NodeRequest request)
         StateDirectory = request.DataDirectory,
         SecretKeyFile = Files.SecretKeyFile,
         CredentialsDirectory = request.CredentialsDirectory,
-        FetchDirectory = Environment.IsPrivilegedProcess ? request.FetchDirectory : Path.Combine(request.DataDirectory, "fetched"),
+        FetchDirectory = Environment.IsPrivilegedProcess
+            ? Path.Join(request.FetchDirectory, LocalId)
+            : Path.Combine(request.DataDirectory, "fetched"),
+        LocalId = LocalId,
         MachineId = ReadMachineId(),
         LeaveRunning = request.LeavesRunning,
     };

@@ -139,6 +139,9 @@ public sealed record FleetConfig
     /// <summary>Null: read /etc/machine-id.</summary>
     public string? MachineId { get; init; }
 
+    /// <summary>Tells this machine's secrets and containers from others on its host. Null: the machine's ID does.</summary>
+    public string? LocalId { get; init; }
+
     /// <summary>How long units stay assigned to a vanished machine before they move.</summary>
     public TimeSpan EngineRescheduleGrace { get; init; }
 
