@@ -2,6 +2,7 @@ using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Cluster.Checks;
 
@@ -86,17 +87,13 @@ internal static class CheckRules
     }
 
     /// <param name="directory">fleetd's <c>fetch_dir</c>, without links.</param>
-    /// <param name="mounts">The text of /proc/self/mounts, where a later mount hides the earlier ones at its place.</param>
-    public static CheckResult OfPrograms(string directory, string mounts)
+    /// <param name="mounts">A later mount hides the earlier ones at its place.</param>
+    public static CheckResult OfPrograms(string directory, IEnumerable<MountEntry> mounts)
     {
         const string Remedy = "mount it with exec, or set fetch_dir to another place";
-        var (point, options) = mounts.Split('\n').Select(line => line.Split(' ')).Where(fields => fields.Length > 3)
-            .Select(fields => (Point: fields[1].Replace(@"\040", " ", StringComparison.Ordinal), Options: fields[3]))
-            .Where(mount => $"{directory}/".StartsWith($"{mount.Point.TrimEnd('/')}/", StringComparison.Ordinal))
-            .OrderBy(mount => mount.Point.Length)
-            .LastOrDefault(("/", ""));
-        return options.Split(',').Contains("noexec")
-            ? new("noexec", Level.Warning, $"{point} is mounted noexec, so no program of Fetch= can run from {directory}: {Remedy}")
+        var mount = mounts.Where(one => one.Contains(directory)).OrderBy(one => one.Point.Length).LastOrDefault();
+        return mount is not null && mount.Options.Split(',').Contains("noexec")
+            ? new("noexec", Level.Warning, $"{mount.Point} is mounted noexec, so no program of Fetch= can run from {directory}: {Remedy}")
             : new("noexec", Level.Ok, $"programs can run from {directory}");
     }
 

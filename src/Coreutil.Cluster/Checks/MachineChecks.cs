@@ -9,15 +9,18 @@ using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Checks;
 
-/// <summary>Examines this machine and its ways to the others, and changes nothing.</summary>
+/// <summary>Examines this machine and its ways to the others, and leaves nothing behind.</summary>
 /// <param name="storeDirectory">The data directory of etcd.</param>
 /// <param name="fleet">The settings of fleetd, with the machine's ID.</param>
 public sealed class MachineChecks(ClusterPlace place, string storeDirectory, FleetConfig fleet, TimeProvider time)
 {
+    public bool HasSystemd { get; init; }
+
     /// <exception cref="JoinException">This release has not prepared the machine.</exception>
     public async Task<CheckResult[]> RunAsync(CancellationToken cancel)
     {
@@ -28,7 +31,8 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         [
             .. OfIdentity(place.Files.Roster!, fleet.MachineId!, place.Applet),
             .. others.SelectMany(results => results),
-            .. OfDirectories(storeDirectory, fleet),
+            .. OfDisks(storeDirectory, fleet),
+            await TryProgramAsync(cancel),
             .. OfSideFeatures(fleet),
             await CheckEngineAsync(new(fleet), cancel),
             .. store.Own.IsWorker ? [] : (CheckResult[])[CheckRules.OfBackup(ReadBackupAge(), place.Applet)],
@@ -45,16 +49,8 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
     }
 
     /// <summary>A directory that does not exist yet is judged by the one in which it will be made.</summary>
-    internal static IEnumerable<CheckResult> OfDirectories(string storeDirectory, FleetConfig fleet)
-    {
-        foreach (string directory in ((string[])[storeDirectory, fleet.StateDirectory, fleet.FetchDirectory]).Select(Existing).Distinct())
-        {
-            yield return CheckRules.OfSpace(directory, new DriveInfo(directory).AvailableFreeSpace);
-        }
-
-        string real = WithoutLinks(new(fleet.FetchDirectory));
-        yield return CheckRules.OfPrograms(real, SmallFile.TryReadText("/proc/self/mounts") ?? "");
-    }
+    internal static CheckResult[] OfDirectories(string storeDirectory, FleetConfig fleet) =>
+        [.. OfDisks(storeDirectory, fleet), OfMount(fleet)];
 
     /// <summary>Finds the stored settings that fleetd can only warn of.</summary>
     internal static IEnumerable<CheckResult> OfSideFeatures(FleetConfig fleet)
@@ -79,7 +75,8 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         var needing = registry.Machines.Values.Where(machine => hasUnits || (machine.IsMember && registry.ClusterBackupSecret is not null));
         foreach (var machine in needing.Where(machine => !machine.HasRestic))
         {
-            yield return new("restic", Level.Warning, $"{machine.PublicIp} cannot make backups: install restic and coreutil 0.5.0 there");
+            string remedy = machine.Revision < Revisions.Release05 ? "upgrade it, and install restic there" : machine.ResticAdvice;
+            yield return new("restic", Level.Warning, $"{machine.PublicIp} cannot make backups: {remedy}");
         }
     }
 
@@ -101,6 +98,20 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
     internal static async Task<CheckResult> TryPortsAsync(Host other, bool hasMember, CancellationToken cancel) =>
         CheckRules.OfPortsThere(other.Address, await HostProbe.FindClosedAsync(other, hasMember, cancel));
 
+    private static IEnumerable<CheckResult> OfDisks(string storeDirectory, FleetConfig fleet) =>
+        ((string[])[storeDirectory, fleet.StateDirectory, fleet.FetchDirectory]).Select(Existing).Distinct()
+            .Select(directory => CheckRules.OfSpace(directory, new DriveInfo(directory).AvailableFreeSpace));
+
+    private static CheckResult OfMount(FleetConfig fleet) =>
+        CheckRules.OfPrograms(WithoutLinks(new(fleet.FetchDirectory)), MountEntry.Parse(SmallFile.TryReadText(MountEntry.OwnTable) ?? ""));
+
+    private static async Task<CheckResult[]> CheckIngressAsync(IngressState ingress, CancellationToken cancel) =>
+    [
+        CheckRules.OfIngress(ingress.Error),
+        .. await HostTrials.AskFirewalldAsync(ingress.HttpPort, cancel),
+        .. await HostTrials.AskFirewalldAsync(ingress.HttpsPort, cancel),
+    ];
+
     private static string WithoutLinks(DirectoryInfo directory)
     {
         if (directory is { Exists: true, LinkTarget: not null })
@@ -113,6 +124,16 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
 
     private static string Existing(string directory) =>
         Directory.Exists(directory) ? directory : Existing(Path.GetDirectoryName(Path.GetFullPath(directory))!);
+
+    private async Task<CheckResult> TryProgramAsync(CancellationToken cancel)
+    {
+        const string Remedy = "with SELinux, give that directory the type bin_t, as 'man 8 setup' shows";
+        var mount = OfMount(fleet);
+        bool isTried = mount.Level == Level.Ok && HasSystemd && fleet.UnitManager != UnitManagerKind.Embedded;
+        return isTried && await HostTrials.WhyNoProgramRunsAsync(Existing(fleet.FetchDirectory), cancel) is { } reason
+            ? new("noexec", Level.Warning, $"a trial program for {fleet.FetchDirectory} did not run ({reason}): {Remedy}")
+            : mount;
+    }
 
     private async Task<CheckResult[]> AskAsync(MemberCalls calls, Host member, CancellationToken cancel)
     {
@@ -152,7 +173,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
             OfStanding(facts, store.Own),
             .. OfRestic(facts.Registry),
             .. running.TryGetValue(store.Own.Id, out var own) ? OfFirewall(own, new()) : [],
-            .. running.GetValueOrDefault(store.Own.Id)?.Ingress is { } ingress ? [CheckRules.OfIngress(ingress.Error)] : (CheckResult[])[],
+            .. own?.Ingress is { } ingress ? await CheckIngressAsync(ingress, cancel) : [],
             .. PortRules.Check(facts, [store.Own.Address, .. LocalAddress.All().Select(address => $"{address}")], place.Applet),
             .. versions.Select(same => CheckRules.OfVersion(same.Count() == 1 ? same.First() : $"{same.Count()} machines", same.Key)),
             .. await Task.WhenAll(workers.Select(worker => TryPortsAsync(worker, hasMember: false, cancel))),

@@ -27,7 +27,9 @@ public static class LocalCluster
     public static async Task<MachineChecks> FindChecksAsync(TimeProvider time, CancellationToken cancel)
     {
         var settings = await HostSettings.ReadAsync(cancel);
-        return new(Find(), settings.Store.DataDirectory, settings.Fleet with { MachineId = Requirements.MachineId() }, time);
+        var place = Find();
+        var fleet = settings.Fleet with { MachineId = Requirements.MachineId() };
+        return new(place, settings.Store.DataDirectory, fleet, time) { HasSystemd = true };
     }
 
     private static ClusterPlace PlaceOf(ClusterDirectory cluster) =>

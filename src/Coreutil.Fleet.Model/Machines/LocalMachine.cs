@@ -14,6 +14,7 @@ public static class LocalMachine
 {
     public const string MachineIdFile = "/etc/machine-id";
     private const string MemoryFile = "/proc/meminfo";
+    private static readonly string? _packageManager = Array.Find(PackageManagers.Programs, name => ProgramPath.TryFind(name) is not null);
 
     /// <exception cref="FleetStartException">Neither the configuration nor the machine has an ID.</exception>
     public static MachineState Read(FleetConfig config, string instance = "") => new()
@@ -29,6 +30,7 @@ public static class LocalMachine
         IsEngineDisabled = config.DisableEngine,
         Version = FleetVersion.Current,
         CoreutilVersion = ProgramVersion.Current,
+        PackageManager = _packageManager,
     };
 
     public static string ReadHostName() => ForeignName.Clean(Dns.GetHostName());

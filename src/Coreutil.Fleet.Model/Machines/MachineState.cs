@@ -10,8 +10,6 @@ public sealed record MachineState
 {
     public const int CurrentRevision = RevisionMark.Current;
 
-    public const string LacksRestic = "it lacks restic, which Backup= needs: run 'apt install restic' there";
-
     public required string Id { get; init; }
 
     public string PublicIp { get; init; } = "";
@@ -71,6 +69,11 @@ public sealed record MachineState
     public string? Disk { get; init; }
 
     public bool HasRestic { get; init; }
+
+    /// <summary>One of <see cref="PackageManagers.Programs"/>. Null if the machine has none, and before 0.6.0.</summary>
+    public string? PackageManager { get; init; }
+
+    public string ResticAdvice => $"it lacks restic, which Backup= needs: {PackageManagers.Advise(PackageManager, "restic")}";
 
     /// <summary>The machine stops its units when it is cut off. False before 0.5.0.</summary>
     public bool HasFence { get; init; }

@@ -35,6 +35,7 @@ public static class RegistryJson
     private const string DiskMember = "x-disk";
     private const string VitalsMember = "x-vitals";
     private const string ResticMember = "x-restic";
+    private const string PackagesMember = "x-packages";
     private const string FenceMember = "x-fence";
     private const string RebootMember = "x-reboot-required";
     private const string EndpointMember = "x-endpoint";
@@ -75,6 +76,7 @@ public static class RegistryJson
 
         json.WriteIfPresent(DiskMember, machine.Disk);
         json.WriteIfTrue(ResticMember, machine.HasRestic);
+        json.WriteIfPresent(PackagesMember, machine.PackageManager);
         json.WriteIfTrue(FenceMember, machine.HasFence);
         if (machine.CanReboot)
         {
@@ -141,6 +143,7 @@ public static class RegistryJson
         Disk = LocalDisk.Parse(Text(root, DiskMember)),
         DataOf = ReadPairs(root, DataMember),
         HasRestic = root.TryGetProperty(ResticMember, out _),
+        PackageManager = Text(root, PackagesMember),
         HasFence = root.TryGetProperty(FenceMember, out _),
         CanReboot = root.TryGetProperty(RebootMember, out var required),
         NeedsReboot = required.ValueKind == JsonValueKind.True,

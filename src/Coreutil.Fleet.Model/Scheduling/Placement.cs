@@ -154,7 +154,7 @@ public static class Placement
 
         if (settings.Backup is not null && !machine.HasRestic)
         {
-            return MachineState.LacksRestic;
+            return machine.ResticAdvice;
         }
 
         if (machine.SecretKeyId is null && settings.Logins.FirstOrDefault() is { } login)

@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleetctl.Setup;
 
@@ -12,7 +13,7 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
     /// <summary>The first release with <c>coreutil setup --rolling</c>.</summary>
     private static readonly Version _oldest = new(0, 6, 0);
 
-    public static string[] SurveyedPrograms => ["tar", "gzip", "nft", "restic", "docker", "podman", "dnf", "zypper"];
+    public static string[] SurveyedPrograms => ["tar", "gzip", "nft", "restic", "docker", "podman", .. PackageManagers.Programs];
 
     /// <summary>
     /// The present machines come first, so that no older release admits a new one. A member that is down precedes the healthy ones,
@@ -45,7 +46,7 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
 
     public IEnumerable<string> FindWarnings() =>
         from host in Hosts.Where(one => !one.IsInCluster)
-        let engine = host.Has("dnf") || host.Has("zypper") ? "podman" : "docker.io"
+        let engine = host.Has("apt-get") ? "docker.io" : "podman"
         let hasEngine = host.Has("docker") || host.Has("podman")
         let advice = AdviseOnPackages(host, [hasEngine ? null : engine, host.Has("restic") ? null : "restic"])
         where advice is not null
@@ -53,9 +54,9 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
 
     private static string? AdviseOnPackages(HostSurvey host, string?[] packages)
     {
-        string manager = Array.Find(["dnf", "zypper"], host.Has) ?? "apt-get";
+        string? manager = Array.Find(PackageManagers.Programs, host.Has);
         string missing = string.Join(' ', packages.OfType<string>());
-        return missing.Length == 0 ? null : $"it lacks packages: run '{manager} install -y {missing}' there";
+        return missing.Length == 0 ? null : $"it lacks packages: {PackageManagers.Advise(manager, missing)}";
     }
 
     private string?[] FindNeededPackages(HostSurvey host) =>

@@ -1,3 +1,4 @@
+using Coreutil.Cluster.Checks;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
@@ -8,7 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Fleet;
 
-// Scripts take the place of nft and podman. These tests run alone, because they replace the PATH of the process.
+// Scripts take the place of nft, podman and firewall-cmd. These tests run alone, because they replace the PATH of the process.
 [CollectionDefinition(nameof(HostProgramTests), DisableParallelization = true)]
 [Collection(nameof(HostProgramTests))]
 public sealed class HostProgramTests : IDisposable
@@ -87,6 +88,24 @@ public sealed class HostProgramTests : IDisposable
 
         Assert.Equal(!isFound, Calls.Contains("rmi ", StringComparison.Ordinal));
         Assert.Equal(!isFound, Calls.Contains("network rm n", StringComparison.Ordinal));
+    }
+
+    // firewall-cmd(1): a query exits with 1 for "no", and with 252 if firewalld does not run.
+    [Theory]
+    [InlineData(80, "exit 1", true)]
+    [InlineData(80, "exit 252", false)]
+    [InlineData(80, "test $2 = --query-port=80/tcp", false)]
+    [InlineData(80, "test $2 = --query-service=http", false)]
+    [InlineData(443, "test $2 = --query-service=https", false)]
+    [InlineData(8080, "test $2 = --query-service=http", true)]
+    public async Task A_port_that_firewalld_closes_gets_advice(int port, string script, bool isClosed)
+    {
+        Install("firewall-cmd", script);
+
+        var results = await HostTrials.AskFirewalldAsync(port, Cancel);
+
+        Assert.Equal(isClosed ? [true] : [], results.Select(result => result.IsAdvice));
+        Assert.All(results, result => Assert.Matches($"--add-port={port}/tcp", result.Text));
     }
 
     private void Install(string program, string script)

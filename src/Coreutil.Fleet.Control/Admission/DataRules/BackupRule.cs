@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Admission.DataRules;
@@ -49,7 +48,7 @@ internal sealed class BackupRule : IAdmissionRule
         {
             string label = DataTexts.Label(machine.Id, new(before.Machines, before.Jobs));
             bool isNeeded = outcome.Proposal.IsDeployment && (hasNoOther || machine.Id == present);
-            yield return new($"{job.Service} {machine.Id}", $"{label} cannot take {job.Service}: {MachineState.LacksRestic}", job.Name)
+            yield return new($"{job.Service} {machine.Id}", $"{label} cannot take {job.Service}: {machine.ResticAdvice}", job.Name)
             {
                 Weight = isNeeded ? Weight.IfNew : Weight.Warning,
             };

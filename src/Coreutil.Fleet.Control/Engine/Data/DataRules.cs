@@ -127,7 +127,7 @@ internal sealed class DataRules(ClusterState state)
         var machine = state.Machines[machineId];
         if (!machine.HasRestic)
         {
-            return MachineState.LacksRestic;
+            return machine.ResticAdvice;
         }
 
         if (!machine.IsMember && state.Jobs.GetValueOrDefault(request.Source ?? "") is { Requirements.NeedsMember: true } source)

@@ -107,6 +107,14 @@ public sealed class SetupPlanTests : IDisposable
         Assert.Equal(["10.9.9.3", "web.service"], RollingSetup.FindMissing(before, before with { Registry = cluster.Registry }));
     }
 
+    [Theory]
+    [InlineData("has=apt-get", "'apt-get install -y docker.io restic'")]
+    [InlineData("has=pacman", "'pacman -S podman restic'")]
+    [InlineData("has=dnf;has=rpm-ostree;has=podman", "'rpm-ostree install --apply-live restic'")]
+    [InlineData("has=docker", "install restic there, in /opt/bin")]
+    public void The_advice_fits_the_package_manager_of_the_host(string facts, string advice) =>
+        Assert.Matches(advice, Assert.Single(Plan(facts).FindWarnings()));
+
     private SetupPlan Plan(params string[] hosts) => new([.. hosts.Select(SurveyOf)], Release.Read(_directory), Network: null, Options: []);
 
     private static HostSurvey SurveyOf(string facts, int index)

@@ -4,6 +4,7 @@ using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Cluster.Removal;
+using Coreutil.Core.Linux;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
@@ -66,9 +67,14 @@ public sealed class CheckTests : IAsyncDisposable
     [InlineData("/var", Level.Warning)]
     public void The_nearest_mount_decides_about_programs(string directory, Level level)
     {
-        const string Mounts = "a / ext4 rw 0 0\nb /var ext4 rw 0 0\nb /var ext4 rw,noexec 0 0\nc /var/my\\040cache ext4 rw 0 0\n";
+        var mounts = MountEntry.Parse("""
+            1 0 8:1 / / rw - ext4 a rw
+            2 1 8:2 / /var rw - ext4 b rw
+            3 2 8:2 / /var rw,noexec - ext4 b rw
+            4 3 8:3 / /var/my\040cache rw - ext4 c rw
+            """);
 
-        Assert.Equal(level, CheckRules.OfPrograms(directory, Mounts).Level);
+        Assert.Equal(level, CheckRules.OfPrograms(directory, mounts).Level);
     }
 
     [Fact]
@@ -107,6 +113,22 @@ public sealed class CheckTests : IAsyncDisposable
             new() { Machines = cluster.Machines, Jobs = cluster.Jobs, ClusterBackupSecret = clusterSecret });
 
         Assert.Equal(warned, string.Join(' ', results.Select(result => result.Text.Split(' ')[0])));
+    }
+
+    [Theory]
+    [InlineData("apt-get", "'apt-get install -y restic'")]
+    [InlineData("dnf", "'dnf install -y restic'")]
+    [InlineData("apk", "'apk add restic'")]
+    [InlineData("unknown", "in /opt/bin")]
+    [InlineData(null, "in /opt/bin")]
+    public void The_advice_on_restic_fits_the_package_manager_that_the_machine_has_published(string? manager, string advice)
+    {
+        string published = RegistryJson.WriteMachine(new() { Id = "a", IsNative = true, PackageManager = manager });
+        var cluster = Fleets.ClusterOf([RegistryJson.ReadMachine("a", published)! with { IsMember = true }]);
+
+        var results = MachineChecks.OfRestic(new() { Machines = cluster.Machines, ClusterBackupSecret = "vault" });
+
+        Assert.Matches(advice, Assert.Single(results).Text);
     }
 
     [Theory]
