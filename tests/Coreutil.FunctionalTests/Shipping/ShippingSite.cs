@@ -70,7 +70,7 @@ internal sealed class ShippingSite : IAsyncDisposable
 
     private async Task StartAsync(string node, string[] join, Dictionary<string, string> token)
     {
-        // The nodes of root would share /var/cache/fleet, and so never ask for a file that another one has.
+        // The nodes of root would leave their downloads in the /var/cache of this host.
         const string OwnCache = "mount -t tmpfs -o mode=755 tmpfs /var/cache && exec \"$@\"";
         string[] prefix = Environment.IsPrivilegedProcess ? ["unshare", "--mount", "sh", "-c", OwnCache, "sh"] : [];
         string[] command = [.. prefix, Published.Binary, "node", .. OptionsOf(node).Split(' '), "--metadata", $"name={node}", .. join];
