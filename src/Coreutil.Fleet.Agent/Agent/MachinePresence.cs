@@ -69,7 +69,7 @@ public sealed class MachinePresence(
 
                     watch.OnBeat(sentAt);
                     Remember(sentAt);
-                    await Waiting.AnyAsync(time, ttl / 2, cancel, _changed.Task);
+                    await WaitForNextBeatAsync(sentAt, cancel);
                     continue;
                 }
 
@@ -94,7 +94,9 @@ public sealed class MachinePresence(
                 IsStoreFull = unreachable is EtcdException { IsStoreFull: true };
                 Volatile.Write(ref _isRegistered, false);
                 watch.OnBeatLost(watch.IsReplaced);
-                await WaitForStoreAsync(pause, cancel);
+
+                // The engine waits only one TTL for this machine after an outage, and the watch may need as long to reconnect.
+                await WaitForStoreAsync(pause < ttl / 4 ? pause : ttl / 4, cancel);
             }
 
             pause = pause + pause < _longestPause ? pause + pause : _longestPause;
@@ -170,13 +172,19 @@ public sealed class MachinePresence(
         }
     }
 
+    /// <summary>The TTL runs from the request, so a slow answer or registration shortens the pause.</summary>
+    private Task WaitForNextBeatAsync(long sentAt, CancellationToken cancel)
+    {
+        var left = (ttl / 2) - time.GetElapsedTime(sentAt);
+        return left > TimeSpan.Zero ? Waiting.AnyAsync(time, left, cancel, _changed.Task) : Task.CompletedTask;
+    }
+
     // Waits before the next try. The pause ends early when the watch reconnects. If the store answers but refuses, the whole pause applies.
     private async Task WaitForStoreAsync(TimeSpan pause, CancellationToken cancel)
     {
         if (watch.IsWatching)
         {
-            // The engine waits one TTL for this machine after an outage.
-            await Task.Delay(((TimeSpan[])[pause, _firstPause * 4, ttl / 4]).Min(), time, cancel);
+            await Task.Delay(pause < _firstPause * 4 ? pause : _firstPause * 4, time, cancel);
             return;
         }
 

@@ -34,6 +34,17 @@ public sealed class MachinePresenceTests : IAsyncDisposable
         Assert.Null(_machine.Keys[_machine.Layout.MachineGone(FakeMachine.Id)]);
     }
 
+    [Fact]
+    public async Task A_slow_registration_does_not_delay_the_next_heartbeat()
+    {
+        _machine.Run(cancel => _presence.RunAsync(_ => Task.Delay(11 * _second, _machine.Time, cancel), cancel));
+
+        await _machine.Time.PassAsync(11 * _second);
+        await _machine.Time.PassAsync((FakeMachine.Ttl / 2) - (11 * _second));
+
+        await Eventually.IsTrueAsync(() => _machine.Watch.SinceBeat == TimeSpan.Zero, "no heartbeat after half of the TTL");
+    }
+
     // States that were published before the loss must be published again.
     [Fact]
     public async Task After_every_loss_of_the_store_the_machine_registers_again()
@@ -44,7 +55,7 @@ public sealed class MachinePresenceTests : IAsyncDisposable
             await Eventually.IsTrueAsync(() => _registrations == outage, $"not registered before outage {outage}");
             _machine.Keys.GoAway();
             await _machine.Time.PassAsync(FakeMachine.Ttl / 2);
-            foreach (int pause in (int[])[1, 2, 4, 8, 16, 32, 60, 60])
+            foreach (double pause in (double[])[1, 2, 4, 7.5, 7.5, 7.5])
             {
                 await _machine.Time.UntilAwaitedAsync(pause * _second);
                 Assert.False(_presence.IsRegistered);
@@ -53,9 +64,9 @@ public sealed class MachinePresenceTests : IAsyncDisposable
 
             Assert.Equal(outage, _machine.Log.Count("Monitor timed out before successful heartbeat"));
             Assert.Null(Object);
-            await _machine.Time.UntilAwaitedAsync(60 * _second);
+            await _machine.Time.UntilAwaitedAsync(FakeMachine.Ttl / 4);
             _machine.Keys.ComeBack();
-            await _machine.Time.PassAsync(60 * _second);
+            await _machine.Time.PassAsync(FakeMachine.Ttl / 4);
             await Eventually.IsTrueAsync(() => _presence.IsRegistered, "not registered again");
             Assert.NotNull(Object);
         }
@@ -71,12 +82,12 @@ public sealed class MachinePresenceTests : IAsyncDisposable
         {
             await _machine.LoseStoreAsync();
             await _machine.Time.PassAsync(FakeMachine.Ttl / 2);
-            foreach (int pause in (int[])[1, 2, 4, 8, 16])
+            foreach (int pause in (int[])[1, 2, 4])
             {
                 await _machine.Time.PassAsync(pause * _second);
             }
 
-            await _machine.Time.UntilAwaitedAsync(32 * _second);
+            await _machine.Time.UntilAwaitedAsync(FakeMachine.Ttl / 4);
             await _machine.RecoverAsync();
             await Eventually.IsTrueAsync(() => _registrations == outage + 1, "not registered again");
             Assert.True(_machine.Watch.IsLive);
