@@ -59,12 +59,13 @@ internal static class Claims
     }
 
     /// <summary>For <c>start</c>, <c>scale</c> and their like. Units of fleet 1.0 claim nothing, so they cost no further write.</summary>
-    public static Reservation OfUnits(Proposal proposal)
+    public static Reservation OfUnits(Proposal proposal, string memoryUse = Reservation.Shared)
     {
         List<Claim> claims = [];
         foreach (var job in proposal.Changed)
         {
-            claims.AddRange([.. AddressesOf(job), .. SecretsOf(job, proposal.Before), .. MemoryOf(job)]);
+            claims.AddRange([.. AddressesOf(job), .. SecretsOf(job, proposal.Before)]);
+            claims.AddRange(MemoryOf(job).Select(claim => claim with { Use = memoryUse }));
             claims.AddRange(AppDataRule.IsJudged(job, proposal) ? DataOf(job, Reservation.Exclusive) : []);
         }
 

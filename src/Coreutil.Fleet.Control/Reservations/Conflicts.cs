@@ -31,9 +31,11 @@ internal static class Conflicts
         var others = state.Tickets.Remove(ticketId).Values.OrderBy(ticket => ticket.Place);
         if (intent.Units is { } units)
         {
-            var harmed = state.Deployments.Where(one => intent.Needs.FindConflict(one.Plan.Reservation) is not null)
+            // A deployment only shares the memory for its new units, but PlannedUnits must still look whether both fit.
+            var needs = Claims.OfUnits(units, memoryUse: Reservation.Exclusive);
+            var harmed = state.Deployments.Where(one => needs.FindConflict(one.Plan.Reservation) is not null)
                 .Where(one => PlannedUnits.IsHarmed(one, units, state));
-            return FindDeployment(intent.Needs, harmed) ?? FindTicket(intent.Needs, others.Where(ticket => ticket.Attempt is not null));
+            return FindDeployment(needs, harmed) ?? FindTicket(intent.Needs, others.Where(ticket => ticket.Attempt is not null));
         }
 
         ulong place = state.Tickets.GetValueOrDefault(ticketId)?.Place ?? ulong.MaxValue;

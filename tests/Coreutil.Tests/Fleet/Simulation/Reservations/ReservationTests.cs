@@ -124,6 +124,19 @@ public sealed class ReservationTests : IDisposable
         Assert.Empty(_fleet.RunsOf("thief"));
     }
 
+    [Fact]
+    public void No_start_takes_the_room_of_a_unit_that_a_later_step_creates()
+    {
+        const string Large = "Memory=900M\nMachineID=m1";
+        var deploy = _fleet.Begin(_fleet.Deploy("a", ("job", Text("long", "Once=true")), ("web", Text("web", Large))));
+        _fleet.Until(() => _fleet.Runs.Count == 1);
+
+        _fleet.Proceeds($"start {_fleet.Files(("small", Text("small", "Memory=10M\nMachineID=m1")))}");
+        _fleet.Waits($"start {_fleet.Files(("thief", Text("thief", Large)))}", "memory");
+
+        Assert.Equal(0, _fleet.End(deploy));
+    }
+
     [Theory]
     [InlineData(Route, Route, "route a.test")]
     [InlineData("Memory=900M\nMachineID=m1", "Memory=900M\nMachineID=m1", "memory")]
@@ -266,12 +279,13 @@ public sealed class ReservationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("deploy --app a", "deploy --app b")]
-    [InlineData("deploy --app a", "start")]
-    [InlineData("start", "start")]
-    public void Of_two_commands_at_the_same_moment_only_one_gets_a_route(string first, string second)
+    [InlineData("deploy --app a", "deploy --app b", Route)]
+    [InlineData("deploy --app a", "start", Route)]
+    [InlineData("start", "start", Route)]
+    [InlineData("start", "start", "Connect=db-%p:15432")]
+    public void Of_two_commands_at_the_same_moment_only_one_gets_an_address(string first, string second, string address)
     {
-        string[] lines = [$"{first} {_fleet.Files(("one", Text("v", Route)))}", $"{second} {_fleet.Files(("two", Text("v", Route)))}"];
+        string[] lines = [$"{first} {_fleet.Files(("one", Text("v", address)))}", $"{second} {_fleet.Files(("two", Text("v", address)))}"];
         _fleet.ReadDelay = TimeSpan.FromMilliseconds(100);
 
         var commands = Array.ConvertAll(lines, line => _fleet.Begin(line));
