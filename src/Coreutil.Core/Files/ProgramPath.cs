@@ -1,4 +1,6 @@
 using System.ComponentModel;
+using Coreutil.Core.Linux;
+using Coreutil.Core.Portable;
 
 namespace Coreutil.Core.Files;
 
@@ -26,9 +28,13 @@ public static class ProgramPath
     {
         string[] further = [Path.GetDirectoryName(ownProgram) ?? "", "/opt/bin", "/usr/sbin"];
         var named = (path ?? "/usr/sbin:/usr/bin:/sbin:/bin").Split(':').Where(directory => directory.StartsWith('/'));
-        return named.Concat(further.Where(IsOnlyForOwner));
+        return named.Concat(further.Where(IsTrusted));
     }
 
-    private static bool IsOnlyForOwner(string directory) =>
-        Directory.Exists(directory) && (File.GetUnixFileMode(directory) & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) == 0;
+    /// <summary>Nobody has chosen such a directory, so no other user than root may be able to put a program there.</summary>
+    private static bool IsTrusted(string directory)
+    {
+        using var held = ClientBuild.IsOn ? null : HeldPath.TryOpenWithin(root: null, directory);
+        return held is { IsOurs: true } && ((UnixFileMode)held.Mode & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) == 0;
+    }
 }

@@ -1,4 +1,5 @@
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 
 namespace Coreutil.Tests.Core.Files;
 
@@ -32,6 +33,17 @@ public sealed class ProgramPathTests : IDisposable
         string inPath = Install(_own.CreateSubdirectory("bin"), mode);
 
         Assert.Equal(isFirst ? inPath : beside, Find($"{_own.FullName}/bin"));
+    }
+
+    [Fact]
+    public void Root_runs_no_program_from_the_directory_of_another_user()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "this test needs root, because it changes an owner");
+        Install(_own, UnixFileMode.UserExecute);
+        using var directory = HeldPath.Open(_own.FullName);
+        directory.SetOwner(user: 12345, group: null);
+
+        Assert.Null(Find("/none"));
     }
 
     [Fact]
