@@ -127,11 +127,13 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
 
     private async Task<CheckResult> TryProgramAsync(CancellationToken cancel)
     {
-        const string Remedy = "with SELinux, give that directory the type bin_t, as 'man 8 setup' shows";
+        string remedy = SmallFile.TryReadText("/sys/fs/selinux/enforce") is "1"
+            ? "for SELinux, give that directory the type bin_t, as 'man 8 setup' shows"
+            : "see 'journalctl -e' for what forbids it";
         var mount = OfMount(fleet);
         bool isTried = mount.Level == Level.Ok && HasSystemd && fleet.UnitManager != UnitManagerKind.Embedded;
         return isTried && await HostTrials.WhyNoProgramRunsAsync(Existing(fleet.FetchDirectory), cancel) is { } reason
-            ? new("noexec", Level.Warning, $"a trial program for {fleet.FetchDirectory} did not run ({reason}): {Remedy}")
+            ? new("noexec", Level.Warning, $"a trial program for {fleet.FetchDirectory} did not run ({reason}): {remedy}")
             : mount;
     }
 

@@ -22,9 +22,14 @@ public sealed class HostCheckTests
             printf '[Service]\nNoExecPaths=/var/cache/fleet\n' >/etc/systemd/system/run-.service.d/deny.conf
             systemctl daemon-reload
             """);
-        Assert.Matches("^warning .*did not run .*bin_t", await CheckAsync(host));
+        Assert.Matches("^warning .*did not run .*journalctl", await CheckAsync(host));
+        const string Enforce = "mount -t tmpfs none /sys/fs && mkdir /sys/fs/selinux && printf 1 >/sys/fs/selinux/enforce";
+        Assert.Matches("did not run .*bin_t", await host.ShellAsync($"unshare -m sh -c '{Enforce} && coreutil setup check' | cat"));
 
-        await host.ShellAsync("rm -r /etc/systemd/system/run-.service.d && systemctl daemon-reload");
+        await host.ShellAsync("printf '#!/bin/sh\\nkill -9 $PPID' | install /dev/stdin /usr/local/bin/mktemp");
+        Assert.Matches("^warning .*was killed", await CheckAsync(host));
+
+        await host.ShellAsync("rm -r /usr/local/bin/mktemp /etc/systemd/system/run-.service.d && systemctl daemon-reload");
         Assert.Matches("^ok ", await CheckAsync(host));
     }
 
