@@ -58,8 +58,12 @@ internal sealed class NspawnHost : IAsyncDisposable
 
     public int Boots { get; private set; }
 
-    /// <summary>The temporary directory of the tests does not exist in the host.</summary>
-    private string[] Entrance => ["-t", _leader, "-m", "-p", "-u", "-i", "-n", "--", "/usr/bin/env", "-u", "TMPDIR"];
+    /// <summary>
+    /// unshare forks in place of nsenter, which would stop itself for good when a shutdown pauses all processes of the host. The temporary
+    /// directory of the tests does not exist in the host.
+    /// </summary>
+    private string[] Entrance =>
+        ["-t", _leader, "-m", "-p", "-u", "-i", "-n", "--no-fork", "--", "/usr/bin/unshare", "--fork", "/usr/bin/env", "-u", "TMPDIR"];
 
     /// <summary>Boots a host. <paramref name="prepare"/> adds files to those of Debian.</summary>
     /// <param name="directory">A directory on a file system that supports overlays.</param>

@@ -65,7 +65,7 @@ public sealed class RemovalTests : IAsyncDisposable
         Assert.Equal(0, await _nodes[third].Running.Soon());
         await Assert.ThrowsAnyAsync<IOException>(() => watch.CopyToAsync(Stream.Null, Cancel).Soon());
         await Assert.ThrowsAnyAsync<IOException>(() => page.CopyToAsync(Stream.Null, Cancel).Soon());
-        Assert.Equal((int)HttpStatusCode.Gone, (await peerPort.SendAsync(new(HttpMethod.Get, "/v2/keys/"), Cancel)).Status);
+        Assert.Equal((int)HttpStatusCode.Gone, await AskAsRemovedAsync(peerPort));
         await Assert.ThrowsAsync<EtcdUnavailableException>(() => apiPort.SendAsync(new(HttpMethod.Get, "/fleet/v1/units"), Cancel));
 
         // A later copy of the store tells the removed machine nothing, and the other members open it.
@@ -211,6 +211,16 @@ public sealed class RemovalTests : IAsyncDisposable
         await store.Members!.RemoveAsync((await store.Roster.ReadAsync(Cancel)).Hosts[IdOf(second)].MemberId!, Cancel);
 
         await UntilAsync(async () => (await store.Roster.ReadAsync(Cancel)).Hosts[IdOf(second)].IsRemoved);
+    }
+
+    /// <summary>A member closes the connections of removed machines each second, so a request may lose its answer.</summary>
+    private static async Task<int> AskAsRemovedAsync(EtcdHttpClient port)
+    {
+        int status = 0;
+        await UntilAsync(async () => await Record.ExceptionAsync(AskAsync) is null);
+        return status;
+
+        async Task AskAsync() => status = (await port.SendAsync(new(HttpMethod.Get, "/v2/keys/"), Cancel)).Status;
     }
 
     private static Task StartAsync(FleetApiClient api, string unit, params UnitOption[] options) =>
