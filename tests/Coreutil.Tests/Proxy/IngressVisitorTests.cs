@@ -139,15 +139,28 @@ public sealed class IngressVisitorTests : IAsyncDisposable
             await Task.Delay(600, Cancel);
         }
 
-        List<VisitTotals> visits = [];
-        for (long requests = 0; requests < 4; await Task.Delay(20, Cancel))
+        Assert.Equal((1, 2, 1), await CountVisitsAsync(expected: 4));
+    }
+
+    [Theory]
+    [InlineData("video/mp4", 0)]
+    [InlineData("text/html; charset=utf-8", 1)]
+    public async Task A_response_that_is_left_midway_counts_only_if_it_is_text(string type, long unanswered)
+    {
+        await _bench.StartAsync(TableOf(await _bench.ServeAsync(async http =>
         {
-            var totals = (await _bench.AskAsync(new(WithTotals: true)))!.Totals[0];
-            visits.AddRange(totals.Visits!);
-            requests = totals.Requests;
+            (http.Response.ContentType, http.Response.ContentLength) = (type, 9);
+            await http.Response.WriteAsync("a");
+            await Task.Delay(Timeout.Infinite, http.RequestAborted);
+        })));
+
+        await using (var client = await ConnectAsync(_bench.Http, "GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"))
+        {
+            await client.ReadExactlyAsync(new byte[1], Cancel);
+            await Task.Delay(600, Cancel);
         }
 
-        Assert.Equal((1, 2, 1), (visits.Sum(one => one.Succeeded), visits.Sum(one => one.Failed), visits.Sum(one => one.Unanswered)));
+        Assert.Equal((0, 0, unanswered), await CountVisitsAsync(expected: 1));
     }
 
     [Fact]
@@ -181,6 +194,19 @@ public sealed class IngressVisitorTests : IAsyncDisposable
     }
 
     private static ProxyRoute RouteOf(params string[] endpoints) => TableOf(endpoints).Routes[0];
+
+    private async Task<(long Succeeded, long Failed, long Unanswered)> CountVisitsAsync(int expected)
+    {
+        List<VisitTotals> visits = [];
+        for (long requests = 0; requests < expected; await Task.Delay(20, Cancel))
+        {
+            var totals = (await _bench.AskAsync(new(WithTotals: true)))!.Totals[0];
+            visits.AddRange(totals.Visits!);
+            requests = totals.Requests;
+        }
+
+        return (visits.Sum(one => one.Succeeded), visits.Sum(one => one.Failed), visits.Sum(one => one.Unanswered));
+    }
 
     private static Task AnswerAsync(HttpContext http, int status, string caching)
     {

@@ -118,9 +118,20 @@ public sealed class DataBoundsTests : IDisposable
         Assert.Matches("correct that before the start", Assert.Single(await DetachAsync(starts: false)));
     }
 
-    private Task<string[]> DetachAsync(bool starts)
+    [Fact]
+    public async Task The_copy_of_a_container_keeps_the_links_that_lead_into_its_image()
+    {
+        File.CreateSymbolicLink($"{_store.Data}/link", "/var/lib/plugins");
+
+        Assert.Empty(await DetachAsync(starts: true, new([], DiscardsVolumes: false)));
+
+        Assert.Equal("/var/lib/plugins", new FileInfo($"{_store.Data}/link").LinkTarget);
+    }
+
+    private Task<string[]> DetachAsync(bool starts, ContainerBounds? container = null)
     {
         var task = _move with { Data = ["state:trial-db", "state:trial-wal"], Source = "shop-db.service", Copy = new(true, starts) };
+        task = task with { Bounds = task.Bounds with { Container = container } };
         return new Detaching(_store.OrderOf(task) with { Paths = ["/a", "/b"] }, _shop, _files).RunAsync(_shop[0], _store.Data);
     }
 

@@ -62,8 +62,18 @@ public sealed class LiveCopyTests : IAsyncDisposable
         Assert.NotEqual(await ShellAsync("md5sum <db/mapped"), await ShellAsync("md5sum <copy/mapped"));
     }
 
+    [Fact]
+    public async Task A_tree_that_was_replaced_as_a_whole_is_copied_again()
+    {
+        await MountAsync("mount -t tmpfs disk .", "tmpfs");
+
+        await CopyDuringChangesAsync("mv db old; mkdir -m 750 db; echo new >db/still");
+
+        Assert.Equal(await ShellAsync($"cd db; {Listing}"), await ShellAsync($"cd copy; {Listing}"));
+    }
+
     /// <summary>Returns the stamp that an unchanged file had in the copy before the pause.</summary>
-    private async Task<string> CopyDuringChangesAsync()
+    private async Task<string> CopyDuringChangesAsync(string changes = Changes)
     {
         await ShellAsync(Tree);
         using var mapped = MemoryMappedFile.CreateFromFile($"{Source}/mapped");
@@ -77,7 +87,7 @@ public sealed class LiveCopyTests : IAsyncDisposable
         await copy.CopyAsync(_files);
         string before = await ShellAsync("stat -c %i%z copy/still");
         page.Write(0, 2);
-        await ShellAsync(Changes);
+        await ShellAsync(changes);
         await copy.CatchUpAsync(_files);
         await copy.FinishAsync(_files);
         return before;

@@ -32,6 +32,14 @@ public sealed class PlannedSurgeTests : IDisposable
     }
 
     [Fact]
+    public void No_extra_instance_opens_a_route_of_its_own()
+    {
+        _fleet.Start(Text("v1", $"{Surge}\nRoute=http://site%i.test"), "w@1");
+
+        _fleet.Type("restart w@1").Says("would have another route");
+    }
+
+    [Fact]
     public void A_rebalance_has_no_gap()
     {
         _fleet.Type("drain m2 m3");

@@ -35,6 +35,17 @@ public sealed class RealPlacementTests : IDisposable
         Assert.Empty(DataForecast.Of(ClusterState.Of(_fleet.Registry)));
     }
 
+    [Theory]
+    [InlineData("Once=true", "")]
+    [InlineData("", "Type=oneshot\n")]
+    public void Commands_around_a_sticky_directory_stay_with_it(string demands, string settings)
+    {
+        _fleet.Release(_database);
+        _fleet.Release(_database, ("web@", Text("dump", $"Instances=3\n{demands}", $"{settings}StateDirectory=a\n")));
+
+        Assert.Equal(["m2", "m2", "m2"], WebMachines());
+    }
+
     [Fact]
     public void Instances_on_the_same_directory_stay_with_it()
     {
