@@ -104,8 +104,10 @@ public sealed class PackageTests : IDisposable
     }
 
     [Fact]
+    [Repetitions]
     public async Task Another_checkout_at_another_time_gives_the_same_packages()
     {
+        Repetition.LeaveToLongRun();
         string release = await Published.Release;
 
         await Published.ShellAsync($"""

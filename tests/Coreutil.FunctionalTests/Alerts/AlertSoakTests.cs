@@ -47,6 +47,12 @@ public sealed class AlertSoakTests
         done
         """;
 
+    private const string DamagedBackup = """
+        unit torn 'ExecStart=/bin/sleep infinity' StateDirectory=torn [X-Fleet] Backup=vault MachineMetadata=n2=yes
+        fleetctl deploy --app torn --wait 0s torn.service; date >/var/lib/torn/file; fleetctl data backup torn
+        rm /srv/vault/torn.service/data/*/*; ! fleetctl data verify torn
+        """;
+
     // The databases get n1, because the others are drained meanwhile.
     private const string GoodWork = """
         for version in $(seq 0 10); do web shop any Route=http://shop.test; fleetctl deploy --wait 1s shop.service; done
@@ -139,6 +145,7 @@ public sealed class AlertSoakTests
         await BackdateAsync("BackupIsOld", "x-alerts/ledger", "BackupIsOld[^}]*since", "58 minutes");
         await BackdateAsync("CertificateFails", "x-alerts/ledger", "CertificateFails[^}]*since", "28 minutes");
         await CauseAsync(2, BadBackups, "FleetBackupFailed");
+        await CauseAsync(2, DamagedBackup, "FleetBackupCheckFailed");
         await BackdateAsync("FleetBackupOverdue", "x-backups/idle.service", "owedSince", "1 day");
         await _site.BootAsync(4, "mkdir -p /var/lib/containers; mount -t tmpfs -o nr_inodes=100 tmpfs /var/lib/containers");
         await _site.RunAsync(4, (await SetupTests.InviteAsync(_site.Network["n2"], 1, "--worker"))[0]);

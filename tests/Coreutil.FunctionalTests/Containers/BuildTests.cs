@@ -25,8 +25,10 @@ public sealed class BuildTests
     [Theory]
     [InlineData("Docker")]
     [InlineData("Podman")]
+    [Repetitions]
     public async Task A_deployment_builds_once_and_a_failed_build_changes_nothing(string engine)
     {
+        Repetition.LeaveToLongRun(when: engine == "Podman");
         await using var network = await HostNetwork.StartAsync();
         var host = await network.BootAsync(1, binds: EngineSetup.FindBinds());
         string setup = engine == "Docker" ? EngineSetup.Docker : $"{EngineSetup.Podman}\nrm /usr/bin/docker; FLAGS=--isolation=chroot";

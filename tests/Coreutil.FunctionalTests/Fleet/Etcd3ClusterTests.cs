@@ -13,8 +13,10 @@ public sealed class Etcd3ClusterTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Repetitions]
     public async Task No_failure_of_a_member_disturbs_a_unit()
     {
+        Repetition.LeaveToLongRun();
         string program = DebianEtcd.Find();
         await using var network = await ClusterNetwork.CreateAsync(3);
         ClusterMember[] members =

@@ -12,10 +12,11 @@ public sealed class RemoteSetupTests
 {
     private const string Setup = "fleetctl setup --release /root/release";
 
-    // The first call of each step on each host loses its connection, and so do the later calls of that run.
+    // The first call of each step on each of $CUT_HOSTS loses its connection, and so do the later calls of that run.
     private const string CuttingSsh = """
         #!/bin/bash
         [ ! -e /root/is-cut ] || exit 255
+        [[ ${@: -2:1} =~ $CUT_HOSTS ]] || exec /usr/bin/ssh "$@"
         cat >/root/input
         step=$({ echo "${@: -2}"; tail -n 1 /root/input | sed 's/NODE_TOKEN=[^;]*//'; } | md5sum)
         if grep -qsF -- "$step" /root/steps; then exec /usr/bin/ssh "$@" </root/input; fi
@@ -26,6 +27,8 @@ public sealed class RemoteSetupTests
         kill -9 $! 2>/dev/null
         exit 255
         """;
+
+    private static bool IsLongRun => TestSetting.Of("COREUTIL_SOAK", 0) == 1;
 
     [Fact]
     public async Task Hosts_form_a_cluster_through_cut_connections_and_never_a_second_one()
@@ -84,8 +87,7 @@ public sealed class RemoteSetupTests
 
         using var visitor = new PageVisitor(["n1", "n2", "n3"], "a.test", await ConnectThroughAsync(laptop));
         const string Upgrade = $"{Setup} root@n1,n2,n3 --worker n4";
-        bool isLongRun = TestSetting.Of("COREUTIL_SOAK", 0) == 1;
-        await visitor.RunBesideAsync(isLongRun ? RepeatThroughCutsAsync(laptop, Upgrade) : TypeAsync(laptop, Upgrade));
+        await visitor.RunBesideAsync(IsLongRun ? RepeatThroughCutsAsync(laptop, Upgrade) : TypeAsync(laptop, Upgrade));
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{visitor}");
         Assert.Empty(visitor.Failures);
@@ -129,13 +131,14 @@ public sealed class RemoteSetupTests
         return output;
     }
 
-    /// <summary>Each run may fail only by its cut.</summary>
+    /// <summary>Each run may fail only by its cut. CI cuts only the steps of one host that joins.</summary>
     private static Task<string> RepeatThroughCutsAsync(NspawnHost laptop, string command) => TypeAsync(laptop, $"""
         install -D /dev/stdin /root/cutting/ssh <<'END'
         {CuttingSsh}
         END
+        export CUT_HOSTS={(IsLongRun ? "." : "n2")}
         until PATH=/root/cutting:$PATH {command}; do rm /root/is-cut || exit; done
-        wc -l /root/steps && test $(wc -l </root/steps) -gt 15
+        wc -l /root/steps && test $(wc -l </root/steps) -gt {(IsLongRun ? 15 : 4)}
         """);
 
     private static async Task<NspawnHost> BootLaptopAsync(HostNetwork network, string client)

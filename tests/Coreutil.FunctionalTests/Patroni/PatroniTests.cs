@@ -58,8 +58,11 @@ public sealed class PatroniTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Repetitions]
     public async Task The_machines_move_to_the_v3_API_one_at_a_time_without_a_failover()
     {
+        Repetition.LeaveToLongRun();
+
         // The lock must outlast a restart of Patroni, which takes many seconds on a busy machine.
         await using var cluster = await PatroniCluster.StartAsync(lockSeconds: 20);
         int primary = await cluster.PrimaryAsync();

@@ -5,9 +5,12 @@ namespace Coreutil.FunctionalTests.Routes;
 /// <summary>A <see cref="PageVisitor"/> beside each planned operation (docs/reference/ingress.md, "Stops").</summary>
 public sealed class PlannedStopTests : IAsyncDisposable
 {
+    private const string LongRunOnly = "./build.sh soak --target visitors runs this test";
     private const string Deploy = "fleetctl deploy --strict --wait 2s --app shop .";
 
     private readonly RouteSite _site = new();
+
+    private static bool IsLongRun => TestSetting.Of("COREUTIL_SOAK", 0) == 1;
 
     public ValueTask DisposeAsync() => _site.DisposeAsync();
 
@@ -16,6 +19,7 @@ public sealed class PlannedStopTests : IAsyncDisposable
     [InlineData("app", "Surge=true")]
     public async Task No_planned_operation_fails_a_visit_or_opens_the_protected_path(string unit, string line)
     {
+        Assert.SkipUnless(IsLongRun || unit == "app@", LongRunOnly);
         await _site.StartAsync(StoreKind.BuiltIn, validity: null);
         await WriteAsync(unit, $"Route=http://a.test\nRoutePassword=none\nCredential=key\n{line}");
         await WriteAsync("staff", "Route=http://a.test/admin\nRoutePassword=team\nMachineID=m2");
@@ -81,7 +85,7 @@ public sealed class PlannedStopTests : IAsyncDisposable
     [Fact]
     public async Task Chromium_gets_all_files_of_a_Vite_build_during_ten_releases()
     {
-        Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak --target visitors runs this test");
+        Assert.SkipUnless(IsLongRun, LongRunOnly);
         await _site.StartAsync(StoreKind.BuiltIn, validity: null);
         await BuildReleasesAsync();
         await _site.RunAsync($"{Deploy} --set RELEASE=0");
