@@ -28,13 +28,13 @@ public static class ProgramPath
     {
         string[] further = [Path.GetDirectoryName(ownProgram) ?? "", "/opt/bin", "/usr/sbin"];
         var named = (path ?? "/usr/sbin:/usr/bin:/sbin:/bin").Split(':').Where(directory => directory.StartsWith('/'));
-        return named.Concat(further.Where(IsTrusted));
+        return ClientBuild.IsOn ? named : named.Concat(further.Where(IsTrusted));
     }
 
     /// <summary>Nobody has chosen such a directory, so no other user than root may be able to put a program there.</summary>
     private static bool IsTrusted(string directory)
     {
-        using var held = ClientBuild.IsOn ? null : HeldPath.TryOpenWithin(root: null, directory);
+        using var held = HeldPath.TryOpenWithin(root: null, directory);
         return held is { IsOurs: true } && ((UnixFileMode)held.Mode & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) == 0;
     }
 }
