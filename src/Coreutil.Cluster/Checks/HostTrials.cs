@@ -6,7 +6,7 @@ namespace Coreutil.Cluster.Checks;
 /// <summary>Asks systemd and firewalld what they allow, because no file tells that.</summary>
 internal static class HostTrials
 {
-    /// <summary>Prints "ran" or a failure. The shell removes the program even if the check is killed, and systemd forgets the unit.</summary>
+    /// <summary>Prints "ran" or why not. The shell removes the program even if the check is killed, and systemd forgets the unit.</summary>
     private const string ProgramTrial = """
         exec 2>&1
         trap 'rm -f "$program"' EXIT

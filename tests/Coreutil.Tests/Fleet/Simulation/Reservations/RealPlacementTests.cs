@@ -102,8 +102,15 @@ public sealed class RealPlacementTests : IDisposable
         _fleet.Reboot(_fleet.Machines[1]);
         _fleet.Pass(60);
 
-        Data.DataFleet.Type(_fleet, "destroy --app a", deploy, "destroy --app a", deploy).Says("has two copies");
-        Assert.Equal(machine, _fleet.MachineOf("a-db").Id);
+        for (int round = 0; round < 2; round++)
+        {
+            // The stop takes a random time, and a unit that is created meanwhile may continue where it is.
+            _fleet.Type("destroy --app a");
+            _fleet.Until(() => !_fleet.Registry.States.Any());
+
+            _fleet.Type(deploy).Says("has two copies");
+            Assert.Equal(machine, _fleet.MachineOf("a-db").Id);
+        }
     }
 
     [Theory]
