@@ -14,7 +14,7 @@ public sealed record UnitdOptions
     public required string StateDirectory { get; init; }
 
     /// <summary>The name of this supervisor. Each state directory has its own, so that two supervisors on a host never touch each other's processes.</summary>
-    public string Identity => $"unitd-{Convert.ToHexStringLower(LibC.Sha256(Encoding.UTF8.GetBytes(StateDirectory)))[..12]}";
+    public string Identity => IdentityOf(StateDirectory);
 
     /// <summary>The directory for unit files that were loaded over the socket. Null means <c>units</c> in the state directory.</summary>
     public string? UnitsDirectory { get; init; }
@@ -73,4 +73,7 @@ public sealed record UnitdOptions
     public string SocketPath => Path.Combine(StateDirectory, SocketName);
 
     public const string SocketName = "unitd.sock";
+
+    internal static string IdentityOf(string stateDirectory) =>
+        $"unitd-{Convert.ToHexStringLower(LibC.Sha256(Encoding.UTF8.GetBytes(stateDirectory)))[..12]}";
 }

@@ -90,7 +90,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
     public ServiceSettings Settings => _machine.Settings;
 
     /// <inheritdoc cref="CommandSpecs.EnvironmentOf"/>
-    public Dictionary<string, string> ReadEnvironment() => _host.Commands.EnvironmentOf(Definition.Context, _invocation);
+    public Dictionary<string, string> ReadEnvironment() => _host.Commands.EnvironmentOf(Credentials.Take(Definition.Context), _invocation);
 
     public override void Redefine(UnitDefinition definition)
     {
@@ -209,6 +209,8 @@ public abstract partial class ProcessUnit : SupervisedUnit
 
     private string PrivateDirectory => Path.Combine(ServiceDirectories.PrivateIn(_host.StateDirectory), Definition.Name);
 
+    private CredentialsPlace Credentials => new(Name, _host.StateDirectory);
+
     private static string Listed(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"{name}="));
 
     private void LookForPidFile()
@@ -306,9 +308,14 @@ public abstract partial class ProcessUnit : SupervisedUnit
             Delete(file, HeldPath.Delete);
         }
 
-        foreach (string directory in ServiceDirectories.LeftBy(Definition.Context, PrivateDirectory, isRestarting))
+        foreach (string directory in ServiceDirectories.LeftBy(Credentials.Take(Definition.Context), PrivateDirectory, isRestarting))
         {
             Delete(directory, HeldPath.DeleteLarge);
+        }
+
+        if (Credentials.OwnClaim is { } claim)
+        {
+            Delete(claim, HeldPath.Delete);
         }
     }
 
@@ -364,7 +371,9 @@ public abstract partial class ProcessUnit : SupervisedUnit
             bool isMain = run.Role == ProcessRole.Main || (_machine.Settings.Type == ServiceType.Forking && _machine.State == ServiceState.Start);
             (int Descriptor, string Name)[] sockets = isMain ? [.. _host.Sockets().SelectMany(socket => socket.SocketsFor(Name))] : [];
             bool isReported = isMain && _machine.Settings.Type == ServiceType.Exec;
-            var spec = _host.Commands.SpecOf(run.Command, Definition.Context, CircumstancesOf(run.Role, [.. sockets.Select(socket => socket.Name)], limited));
+            var context = Credentials.Take(Definition.Context);
+            var circumstances = CircumstancesOf(run.Role, [.. sockets.Select(socket => socket.Name)], limited);
+            var spec = _host.Commands.SpecOf(Credentials.Adapt(run.Command, context), context, circumstances);
             spec = spec with { OomScoreAdjust = spec.OomScoreAdjust ?? _host.OomScoreOf(Definition.Path) };
             bool isIdle = run.Role == ProcessRole.Main && _machine.Settings.Type == ServiceType.Idle;
             int[] passed = [.. sockets.Select(socket => socket.Descriptor), .. isIdle ? (int[])[_host.Idle.Join()] : []];
