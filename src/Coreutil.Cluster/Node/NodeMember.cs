@@ -63,6 +63,23 @@ public sealed class NodeMember(NodeRequest request)
         }
     }
 
+    /// <summary>Keeps a copy of the data directory from removing this node's secrets and containers, until it is disposed.</summary>
+    /// <exception cref="JoinException">A running node has the same local ID.</exception>
+    public IDisposable? HoldLocalId()
+    {
+        try
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(request.CredentialsDirectory)!);
+            return LocalId is null ? null : LockFile.TryTake($"{request.CredentialsDirectory}.{LocalId}.lock") ?? throw new JoinException(
+                $"a node with the name in {LocalIdFile} runs already: stop it, or write another name there if this directory is a copy");
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            // Such a node cannot write or remove secrets there either.
+            return null;
+        }
+    }
+
     /// <summary>Waits for a group that was missing at the start, of which fleetd warns. Ends only when it is cancelled.</summary>
     public async Task FollowGroupAsync(TimeProvider time, CancellationToken cancel)
     {

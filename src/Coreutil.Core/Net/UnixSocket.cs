@@ -46,6 +46,6 @@ public static class UnixSocket
             return;
         }
 
-        throw new IOException("another process answers there; stop it");
+        throw new IOException($"another process answers there; stop the one that has {path}");
     }
 }

@@ -64,6 +64,7 @@ internal static partial class NodeCommand
         var member = new NodeMember(request);
         await member.PrepareAsync(line => context.Error.WriteLine($"node: {line}"), context.Time, cancel);
         await using var store = await NodeStore.StartAsync(member, logs.CreateLogger("etcd"), context.Time, cancel);
+        using var localId = member.HoldLocalId();
         var config = member.ReadFleetConfig();
         var manager = LocalUnitManager.Embedded(config);
         MachineRemovedException? removal = null;

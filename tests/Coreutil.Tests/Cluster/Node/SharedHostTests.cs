@@ -1,3 +1,4 @@
+using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
 using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Units.Files;
@@ -52,6 +53,21 @@ public sealed class SharedHostTests : IAsyncDisposable
 
         Assert.NotNull(before);
         Assert.Equal(before, new NodeMember(linked).ReadFleetConfig().LocalId);
+    }
+
+    [Fact]
+    public async Task A_copy_of_a_running_node_starts_only_under_another_name()
+    {
+        var (original, copy) = (Request("a"), Request("b"));
+        await RunUnitWithSecretAsync(original);
+        File.Copy($"{original.DataDirectory}/local-id", $"{copy.DataDirectory}/local-id");
+
+        var refusal = Assert.Throws<JoinException>(new NodeMember(copy).HoldLocalId);
+        Assert.Contains($"{copy.DataDirectory}/local-id", refusal.Message, StringComparison.Ordinal);
+
+        File.WriteAllText($"{copy.DataDirectory}/local-id", "copy\n");
+        await RunUnitWithSecretAsync(copy);
+        Assert.Equal([1, 1], Directory.GetDirectories(copy.CredentialsDirectory).Select(own => Directory.GetFiles(own).Length));
     }
 
     private static string CacheOf(NodeRequest node) => new NodeMember(node).ReadFleetConfig().FetchDirectory;
