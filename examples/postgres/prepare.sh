@@ -6,7 +6,8 @@ set -euo pipefail
 socket=unix:///run/etcd-root/etcd.sock
 
 fail() { echo "prepare.sh: $*" >&2; exit 1; }
-as_root() { etcdctl --endpoints "$socket" "$@"; }
+# On a busy machine, the hash of a password takes longer than etcdctl's second.
+as_root() { etcdctl --endpoints "$socket" --timeout 30s --total-timeout 30s "$@"; }
 new_password() { od -An -N24 -tx1 /dev/urandom | tr -d ' \n'; }
 has_line() { grep -xF -- "$1" >/dev/null; }
 
