@@ -13,6 +13,6 @@ public static class PackageManagers
         "rpm-ostree" => $"run 'rpm-ostree install --apply-live {packages}' there",
         "pacman" => $"run 'pacman -S {packages}' there",
         "apk" => $"run 'apk add {packages}' there",
-        _ => $"install {packages} there, in /opt/bin if it has no package manager",
+        _ => $"install {packages} there, in /opt/bin (writable only by root) if it has no package manager",
     };
 }

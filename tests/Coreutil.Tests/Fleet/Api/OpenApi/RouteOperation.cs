@@ -54,7 +54,13 @@ internal static partial class RouteOperation
             var row = Assert.Single(ApiRoute.Page.Rows("parameter"), row => row.Name == code[1..]);
             var one = Schema.Of(row.Cells[1]);
             var schema = route.Request.Contains($"repeated `{code}`", StringComparison.Ordinal) ? Schema.ListOf(one) : one;
-            yield return new() { ["name"] = row.Name, ["in"] = "query", ["schema"] = schema, ["description"] = TextOf(row.Cells[2]) };
+            JsonObject query = new() { ["name"] = row.Name, ["in"] = "query", ["schema"] = schema, ["description"] = TextOf(row.Cells[2]) };
+            if (route.Request.Contains($"required `{code}`", StringComparison.Ordinal))
+            {
+                query["required"] = true;
+            }
+
+            yield return query;
         }
     }
 
