@@ -90,8 +90,9 @@ is_stale() {
   [ -n "$(find "${sources[@]}" -newer "$binary" -type f -not -path '*/obj/*' -not -path '*/bin/*' -print -quit)" ]
 }
 
-# publish_if_stale [--arch NAME]
+# publish_if_stale [--arch NAME]: first waits for the binary that .ci/run builds in the background.
 publish_if_stale() {
+  [ ! -f "$out/publish.lock" ] || flock "$out/publish.lock" true
   if is_stale "$@"; then publish "$@"; fi
 }
 
