@@ -39,6 +39,7 @@ public sealed class PreviewTests
         await worker.ShellAsync("mkdir /var/cache/old/disk && mount --bind /srv /var/cache/old/disk");
 
         await member.ShellAsync("fleetctl destroy --app old 2>&1 | grep 'n2.*/var/cache/private/old/disk is a mount point'");
+        await member.UntilAsync("test ! -s /var/lib/fleet/previews");
         await member.ShellAsync($"docker rm -v $(docker ps -aq) && docker volume rm old-web \"$({OwnVolume})\"");
         await member.ShellAsync("find /var/lib/fleet -name '*.seen' -delete");
         await worker.ShellAsync("umount /var/cache/old/disk");

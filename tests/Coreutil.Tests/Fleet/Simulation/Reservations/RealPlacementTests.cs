@@ -47,6 +47,18 @@ public sealed class RealPlacementTests : IDisposable
     }
 
     [Fact]
+    public void A_command_that_remains_active_does_not_spread()
+    {
+        _fleet.Release(_database);
+        _fleet.Release(_database, Web(3, "a"));
+        var (jobs, data) = (_fleet.Registry.Jobs, _fleet.Registry.Data);
+        var command = SketchedCluster.Unit("a-web@1", Text("dump", "", "Type=oneshot\nRemainAfterExit=yes\nStateDirectory=a\n"));
+
+        Assert.True(Spreading.Spreads(jobs[command.Name], jobs, data));
+        Assert.False(Spreading.Spreads(command, jobs, data));
+    }
+
+    [Fact]
     public void Instances_on_the_same_directory_stay_with_it()
     {
         _fleet.Release(_database, Web(3, "a/db"));
