@@ -16,7 +16,7 @@ internal sealed class RepetitionsAttribute : Attribute, ITraitAttribute
 
 internal static class Repetition
 {
-    public static bool IsLongRun => TestSetting.Of("COREUTIL_REPETITIONS", 0) != 0;
+    private static bool IsLongRun => TestSetting.Of("COREUTIL_REPETITIONS", 0) != 0;
 
     public static void LeaveToLongRun(bool when = true)
     {

@@ -49,7 +49,7 @@ public sealed class AlertSoakTests
 
     private const string DamagedBackup = """
         unit torn 'ExecStart=/bin/sleep infinity' StateDirectory=torn [X-Fleet] Backup=vault MachineMetadata=n2=yes
-        fleetctl deploy --app torn --wait 0s torn.service; date >/var/lib/torn/file; fleetctl data backup torn
+        fleetctl deploy --wait 0s torn.service; date >/var/lib/torn/file; fleetctl data backup torn
         rm /srv/vault/torn.service/data/*/*; ! fleetctl data verify torn
         """;
 

@@ -38,8 +38,12 @@ public sealed class FaultTests(ITestOutputHelper output)
     public Task Three_members_lose_nothing_under_any_fault() => RunAsync(3, Rounds, hasV3: true);
 
     [Fact]
-    public Task Five_members_lose_nothing_under_any_fault() =>
-        RunAsync(5, (int)Math.Ceiling(Rounds * (double)RoundsOfFive / RoundsOfThree), hasV3: false);
+    [Repetitions]
+    public async Task Five_members_lose_nothing_under_any_fault()
+    {
+        Repetition.LeaveToLongRun(when: TestSetting.Of("COREUTIL_FAULT_ROUNDS", 0) == 0);
+        await RunAsync(5, (int)Math.Ceiling(Rounds * (double)RoundsOfFive / RoundsOfThree), hasV3: false);
+    }
 
     // The check must be able to fail: for a lost write, a stale read, or a swap that succeeded twice.
     [Theory]

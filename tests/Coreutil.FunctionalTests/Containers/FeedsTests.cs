@@ -69,6 +69,7 @@ public sealed class FeedsTests
     [Repetitions]
     public async Task Two_environments_survive_the_loss_of_dockerd_of_the_registry_and_of_a_machine()
     {
+        Repetition.LeaveToLongRun();
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.ShopRoot);
         var hosts = await FormClusterAsync(network);
         var first = hosts[0];

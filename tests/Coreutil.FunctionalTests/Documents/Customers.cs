@@ -12,10 +12,10 @@ internal sealed class Customers(HostNetwork network, string url, string host) : 
 {
     private const string Script = "tests/Coreutil.FunctionalTests/Documents/customers.js";
 
+    private const int IntervalMilliseconds = 20;
+
     private readonly Process _process =
         Published.Start("nsenter", [$"--net=/run/netns/{network.Name}", "node", Script, url, host, $"{IntervalMilliseconds}"]);
-
-    private static int IntervalMilliseconds => Repetition.IsLongRun ? 20 : 80;
 
     public static async Task ReportAsync(Tally[] tallies, string application)
     {

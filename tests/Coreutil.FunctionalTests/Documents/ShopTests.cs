@@ -25,6 +25,7 @@ public sealed class ShopTests
     [Repetitions]
     public async Task The_shop_survives_deployments_and_failures_and_runs_no_job_twice()
     {
+        Repetition.LeaveToLongRun();
         Assert.SkipUnless((await Published.RunAsync("node", ["--version"])).ExitCode == 0, "node is not installed");
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.ShopRoot);
         var hosts = await FormClusterAsync(network);

@@ -11,7 +11,7 @@ public abstract class ApplicationTests(StoreKind? store)
     [Repetitions]
     public async Task An_application_runs_without_handwork()
     {
-        Repetition.LeaveToLongRun(when: store == StoreKind.Etcd35);
+        Repetition.LeaveToLongRun(when: store is not null);
         await using var site = await ApplicationSite.StartAsync(store);
 
         await RunReturnsTheOutputAndTheExitCodeAsync(site);

@@ -13,12 +13,14 @@ public sealed class IngressDifferentialTests(ITestOutputHelper output)
     private const int Examples = 5;
 
     [Fact]
+    [Repetitions]
     public async Task Each_visit_arrives_once_alone_and_as_through_nginx_and_Caddy()
     {
         PeerFiles.Command("nginx");
         string caddyProgram = PeerFiles.Cached("caddy/bin/caddy");
         int seed = TestSetting.Of("COREUTIL_FUZZ_SEED", 1);
         var duration = TimeSpan.FromSeconds(TestSetting.Of("COREUTIL_FUZZ_SECONDS", 0));
+        Repetition.LeaveToLongRun(when: duration == TimeSpan.Zero);
         var watch = Stopwatch.StartNew();
         do
         {

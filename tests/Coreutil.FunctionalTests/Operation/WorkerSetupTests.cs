@@ -16,8 +16,10 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         """;
 
     [Fact]
+    [Repetitions]
     public async Task Two_workers_join_three_members_and_machines_are_removed_dead_or_alive()
     {
+        Repetition.LeaveToLongRun();
         await using var network = await HostNetwork.StartAsync();
         var hosts = await Task.WhenAll(Enumerable.Range(1, 5).Select(number => network.BootInstalledAsync(number)));
         var (first, dying, worker, leaving) = (hosts[0], hosts[2], hosts[3], hosts[4]);

@@ -35,8 +35,10 @@ public sealed class PatroniTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Repetitions]
     public async Task A_primary_on_an_isolated_frozen_or_killed_machine_is_replaced_once()
     {
+        Repetition.LeaveToLongRun();
         await using var cluster = await PatroniCluster.StartAsync();
         (Func<int, Task> Strike, Func<int, Task> End)[] faults =
         [

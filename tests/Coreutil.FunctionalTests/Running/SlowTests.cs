@@ -22,7 +22,7 @@ namespace Coreutil.FunctionalTests.Running;
 
 /// <summary>
 /// The tests that <see cref="TestQueue"/> treats specially. The list affects only the duration of a run, because tests that must not meet
-/// also have a lock of their own.
+/// also have a lock of their own. The sites of failover take turns because their tests measure pauses.
 /// </summary>
 internal static class SlowTests
 {
@@ -31,7 +31,9 @@ internal static class SlowTests
     [
         new(Pace.Long, typeof(GuideTests)),
         new(Pace.Long, typeof(ShopTests)),
-        new(Pace.Long, typeof(FailoverTests)),
+        new(Pace.Long, typeof(FailoverTests), Turn: nameof(FailoverSite)),
+        new(Pace.Long, typeof(PlannedChangeTests), Turn: nameof(FailoverSite)),
+        new(Pace.Long, typeof(SingleDatabaseTests), Turn: nameof(FailoverSite)),
         new(Pace.Long, typeof(RemoteSetupTests)),
         new(Pace.Long, typeof(PreviewTests)),
         new(Pace.Long, typeof(ExampleTests)),

@@ -20,8 +20,10 @@ public sealed class HostShippingTests(ITestOutputHelper output)
         """;
 
     [Fact]
+    [Repetitions]
     public async Task After_the_loss_of_the_receiving_member_a_new_worker_runs_the_program_and_its_rollback()
     {
+        Repetition.LeaveToLongRun();
         await using var network = await HostNetwork.StartAsync();
         var hosts = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => network.BootInstalledAsync(number)));
         var (receiver, member, worker) = (hosts[0], hosts[1], hosts[3]);

@@ -3,7 +3,7 @@ namespace Coreutil.Tests.Fleet.Simulation.Operations;
 /// <summary>Simulates fleets with overlapping operations, each from one seed (../README.md).</summary>
 public sealed class OperationsSimulationTests(ITestOutputHelper output)
 {
-    private const int SeedsByDefault = 8;
+    private const int SeedsByDefault = 4;
     private const int SeedsAtMost = 400;
     private readonly SeedRuns _seeds = new("operations", cluster => new OperationsWorld(cluster), output);
 
