@@ -100,10 +100,24 @@ public sealed class RemoteSetupTests
         await TypeAsync(laptop, "fleetctl setup --worker root@n4 -- --metadata disk=ssd");
         await hosts[0].UntilAsync("fleetctl list-machines | grep disk=ssd");
 
-        // Another upgrade has the turn, until its key expires.
-        await hosts[0].ShellAsync(
-            "etcdctl -C unix:///run/etcd-root/etcd.sock set --ttl 10 /_coreos.com/fleet/x-registry/setup-turn 10.0.0.3");
-        await hosts[0].ShellAsync("coreutil setup --rolling 2>&1 | grep 'waiting for the setup of 10.0.0.3'");
+        await AnUpgradeWaitsForItsTurnAndForTheClusterAsync(hosts[0], hosts[3]);
+    }
+
+    private static async Task AnUpgradeWaitsForItsTurnAndForTheClusterAsync(NspawnHost member, NspawnHost other)
+    {
+        const string SetTurn = "etcdctl -C unix:///run/etcd-root/etcd.sock set /_coreos.com/fleet/x-registry/setup-turn 10.0.0.3";
+        await member.ShellAsync(SetTurn);
+        var upgrade = TypeAsync(member, "set -o pipefail; coreutil setup --rolling --metadata rack=2 2>&1 | tee /root/log");
+        await member.UntilAsync("grep 'waiting for the setup of 10.0.0.3' /root/log");
+
+        await other.ShellAsync("systemctl stop fleet.socket fleet");
+        await member.UntilAsync("test $(fleetctl list-machines --no-legend | wc -l) = 3");
+        await member.ShellAsync($"{SetTurn} --ttl 1");
+        await member.UntilAsync("grep 'as healthy as before' /root/log");
+        await Assert.ThrowsAsync<TimeoutException>(() => upgrade.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken));
+
+        await other.ShellAsync("systemctl start fleet.socket fleet");
+        await upgrade;
     }
 
     /// <summary>This process is outside the hosts' network, so the laptop passes its connections on, without any retry.</summary>

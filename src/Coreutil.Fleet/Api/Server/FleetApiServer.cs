@@ -137,8 +137,9 @@ internal sealed class FleetApiServer : IAsyncDisposable
         return options.Mode ?? (isShared ? SocketFile.ForGroup : null);
     }
 
-    private static Uri[] AddressesOf(FleetConfig config) =>
-        config.Listen.IsEmpty && config.ListenDescriptors.IsEmpty ? [new(FleetConfig.DefaultListen)] : [.. config.Listen];
+    private static Uri[] AddressesOf(FleetConfig config) => config.Listen.IsEmpty && config.ListenDescriptors.IsEmpty
+        ? [new(FleetConfig.DefaultListen)]
+        : [.. config.Listen.Where(address => !PassedSocket.Of(config).Any(socket => socket.Serves(address)))];
 
     /// <summary>Refuses network addresses without client certificates, because the API can run commands as root on every machine.</summary>
     private static void RefuseOpen(FleetConfig config, Uri[] addresses, ILogger log)

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Core.Files;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Fleet.Api.Server;
@@ -18,6 +19,10 @@ internal readonly record struct PassedSocket(int Descriptor, string Name)
     public string? Path => (ReadEndPoint() as UnixDomainSocketEndPoint)?.ToString() is ['/', ..] path ? path : null;
 
     public static IEnumerable<PassedSocket> Of(FleetConfig config) => config.ListenDescriptors.Select(socket => new PassedSocket(socket.Descriptor, socket.Name));
+
+    /// <summary>True if the address names this socket's file, and has no options, which would get lost.</summary>
+    public bool Serves(Uri address) => address is { Scheme: "unix", Query: "" } && Path is { } path
+        && FileStatus.Of(path) is { } file && file == FileStatus.Of(address.AbsolutePath);
 
     private EndPoint? ReadEndPoint()
     {

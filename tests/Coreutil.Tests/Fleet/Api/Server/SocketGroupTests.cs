@@ -46,6 +46,22 @@ public sealed class SocketGroupTests : IDisposable
         Assert.Equal(rights, Rights);
     }
 
+    // setup names /var/run/fleet.sock, and fleet.socket has /run/fleet.sock.
+    [Fact]
+    public async Task The_socket_of_the_service_manager_serves_an_address_of_its_file_unless_that_has_options()
+    {
+        using var passed = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        passed.Bind(new UnixDomainSocketEndPoint(Socket));
+        passed.Listen();
+        string link = File.CreateSymbolicLink($"{Socket}2", Socket).FullName;
+        var config = new FleetConfig { ListenDescriptors = [((int)passed.Handle, "")], Listen = [new($"unix://{link}")] };
+
+        await using var server = await StartAsync(config);
+
+        Assert.Null(server.TrySetRights());
+        await Assert.ThrowsAsync<FleetStartException>(() => StartAsync(config with { Listen = [new($"unix://{link}?readonly=true")] }));
+    }
+
     [Fact]
     public async Task An_unknown_group_is_named_and_no_other_group_gets_its_rights()
     {
