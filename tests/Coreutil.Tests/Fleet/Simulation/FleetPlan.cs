@@ -20,6 +20,9 @@ internal sealed record FleetPlan(int Seed, int Machines, int Units, bool HasFenc
     /// <summary>Some writes time out. Their answer is late, or they arrive up to 40 seconds later, after their repetition.</summary>
     public bool HasLateWrites { get; init; }
 
+    /// <summary>A machine loses its connection and its role just as a unit starts there. Chance hardly ever hits that moment.</summary>
+    public bool CutsAtStarts { get; init; }
+
     public static FleetPlan Of(int seed, Mistake mistake = Mistake.None)
     {
         var random = new SeededRandom((ulong)seed);

@@ -73,10 +73,10 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     [InlineData(nameof(Mistake.LetGoBeforeStopped), 2)]
     [InlineData(nameof(Mistake.ForgetTheHold), 15)]
     [InlineData(nameof(Mistake.LoseAStart), 8)]
+    [InlineData(nameof(Mistake.StartWithoutState), 2)]
     public void A_planted_mistake_is_detected(string name, int first) => AssertDetects(Enum.Parse<Mistake>(name), first);
 
     [Theory]
-    [InlineData(nameof(Mistake.StartWithoutState), 777)]
     [InlineData(nameof(Mistake.TrustOldOrders), 64)]
     [InlineData(nameof(Mistake.SweepStatesOfLivingMachines), 17)]
     [InlineData(nameof(Mistake.FenceTooLate), 71)]
@@ -95,9 +95,10 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     {
         for (int seed = first; seed < first + SeedsAtMost; seed++)
         {
-            if (FleetWorld.Run(FleetPlan.Of(seed, mistake)) is { } caught)
+            var plan = FleetPlan.Of(seed) with { CutsAtStarts = mistake == Mistake.StartWithoutState };
+            if (FleetWorld.Run(plan with { Mistake = mistake }) is { } caught)
             {
-                Assert.Null(FleetWorld.Run(FleetPlan.Of(seed))?.Message);
+                Assert.Null(FleetWorld.Run(plan)?.Message);
                 output.WriteLine($"{mistake} is caught by seed {seed}: {caught.Message}");
                 return;
             }

@@ -45,6 +45,7 @@ internal sealed class FleetWorld
 
     // Starts that were on their way when the user asked for the stop. The copy that such a start brings is unwanted too.
     private readonly Dictionary<(string Machine, string Unit), (string Text, TimeSpan Deadline)> _lateStarts = [];
+    private readonly HashSet<string> _startedTexts = [];
     private readonly ForgottenCopies _forgotten = new();
     private SimulationFailure? _failure;
     private TimeSpan _lastStep;
@@ -334,6 +335,17 @@ internal sealed class FleetWorld
         After(TimeSpan.FromSeconds(10), Sweep);
     }
 
+    /// <summary>The cut is shorter than the TTL, so only the unit's state tells the engine to wait for its stop.</summary>
+    private void CutAndDismiss(SimulatedMachine machine)
+    {
+        if (IsStoreUp)
+        {
+            machine.Link.Cut();
+            SetRole(machine, "db");
+            After(_ttl / 2, machine.Link.Mend);
+        }
+    }
+
     private void ReturnStore()
     {
         if (!IsStoreUp)
@@ -463,6 +475,11 @@ internal sealed class FleetWorld
                 if (_lateStarts.Remove((machine.Id, unit), out var late) && late.Text == text && _time.Now <= late.Deadline)
                 {
                     _unwanted.Add((machine.Id, unit));
+                }
+
+                if (_plan.CutsAtStarts && _time.Now < _plan.Trouble && _startedTexts.Add(text))
+                {
+                    After(TimeSpan.Zero, () => CutAndDismiss(machine));
                 }
 
                 if (isExcused)

@@ -24,10 +24,10 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
-    [InlineData("once", nameof(Mistake.IgnoreConditions), 1)]
+    [InlineData("once", nameof(Mistake.IgnoreConditions), 3)]
     [InlineData("firing", nameof(Mistake.FireWithoutClaim), 1)]
-    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 23)]
-    [InlineData("beside", nameof(Mistake.LoseAStart), 11)]
+    [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 24)]
+    [InlineData("beside", nameof(Mistake.LoseAStart), 13)]
     [InlineData("secret", nameof(Mistake.KeepOldCredentials), 1)]
     [InlineData("moves", nameof(Mistake.ForgetRepairs), 5)]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first) =>

@@ -22,11 +22,11 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
     [InlineData("available", nameof(Mistake.PassEveryCheck), 38)]
-    [InlineData("available", nameof(Mistake.StopTheNeighbours), 4)]
+    [InlineData("available", nameof(Mistake.StopTheNeighbours), 6)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]
     [InlineData("sticky", nameof(Mistake.DrainStickyUnits), 4)]
-    [InlineData("ends", nameof(Mistake.LoseAStart), 33)]
-    [InlineData("fresh", nameof(Mistake.LoseAStart), 5)]
+    [InlineData("ends", nameof(Mistake.LoseAStart), 35)]
+    [InlineData("fresh", nameof(Mistake.LoseAStart), 7)]
     [InlineData("withdrawn", nameof(Mistake.StopTheNeighbours), 4)]
     [InlineData("stale", nameof(Mistake.PassEveryCheck), 8)]
     [InlineData("announced", nameof(Mistake.LoseAnAnnouncement), 1)]
@@ -36,8 +36,8 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
         _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first, SeedsAtMost);
 
     [Theory]
-    [InlineData("scale", nameof(Mistake.PassEveryCheck), 187)]
-    [InlineData("done", nameof(Mistake.PassEveryCheck), 21)]
+    [InlineData("scale", nameof(Mistake.PassEveryCheck), 303)]
+    [InlineData("done", nameof(Mistake.PassEveryCheck), 28)]
     [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 166)]
     [InlineData("surge", nameof(Mistake.PassEveryCheck), 366)]
     [InlineData("extra", nameof(Mistake.EndARestoreEarly), 27)]
