@@ -231,6 +231,8 @@ public sealed class JobQueue(
                         End(job, JobResult.Failed);
                         return true;
                     case StartOutcome.DependencyMissing:
+                        string? bound = job.Unit.FindInactiveBinding();
+                        report(job.Unit, $"{job.Unit.Name}: Bound to unit {bound}, but unit isn't active.", Priorities.Notice);
                         End(job, JobResult.Dependency);
                         return true;
                     case StartOutcome.Unsupported:

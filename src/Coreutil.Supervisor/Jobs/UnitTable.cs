@@ -47,7 +47,7 @@ public sealed class UnitTable(
             _sockets.Add(socket);
         }
 
-        unit.HasItsBindings = HasItsBindings;
+        unit.FindInactiveBinding = () => FindInactiveBinding(unit);
         onTaken(unit);
         return unit;
     }
@@ -201,8 +201,8 @@ public sealed class UnitTable(
             }
         }
 
-        // A unit that started another one when it ended is remembered as long as that one is up.
-        return [.. seen.Where(unit => !IsInMemory(unit) && !OutcomesOf(unit).Any(other => TryGet(other, out var started) && !started.IsIdle))];
+        // A unit that started another one when it ended is remembered as long as that one is.
+        return [.. seen.Where(unit => !IsInMemory(unit) && !OutcomesOf(unit).Any(name => TryGet(name, out var next) && IsInMemory(next)))];
     }
 
     private static IEnumerable<string> OutcomesOf(SupervisedUnit unit) =>
@@ -222,6 +222,6 @@ public sealed class UnitTable(
         unit.State.Activity == Activity.Deactivating,
         unit.Definition.IsStoppedWhenUnneeded);
 
-    private bool HasItsBindings(SupervisedUnit unit) => unit.Definition.Dependencies.BindsTo
-        .Where(unit.Definition.Dependencies.After.Contains).All(bound => Find(bound) is { IsActive: true });
+    private string? FindInactiveBinding(SupervisedUnit unit) => unit.Definition.Dependencies.BindsTo
+        .Where(unit.Definition.Dependencies.After.Contains).FirstOrDefault(bound => Find(bound) is not { IsActive: true });
 }

@@ -40,6 +40,9 @@ public sealed record ServiceMemory
 
     public DateTimeOffset? Deadline { get; init; }
 
+    /// <summary>The end of RuntimeMaxSec=, which a reload does not put off.</summary>
+    public DateTimeOffset? RunDeadline { get; init; }
+
     public TimeSpan? Watchdog { get; init; }
 
     public long? ReloadRequest { get; init; }
@@ -68,6 +71,7 @@ public sealed partial class ServiceMachine
         IsRestarting = _isRestarting,
         LastNotification = _lastNotification,
         Deadline = _deadline,
+        RunDeadline = _runDeadline,
         Watchdog = _watchdog,
         ReloadRequest = _reloadRequest,
     };
@@ -82,6 +86,6 @@ public sealed partial class ServiceMachine
         (_isMainKnown, _isRestartForbidden, _isCounterStale, _isRestarting) =
             (memory.IsMainKnown, memory.IsRestartForbidden, memory.IsCounterStale, memory.IsRestarting);
         (_lastNotification, _deadline, _watchdog) = (memory.LastNotification, memory.Deadline, memory.Watchdog);
-        _reloadRequest = memory.ReloadRequest;
+        (_reloadRequest, _runDeadline) = (memory.ReloadRequest, memory.RunDeadline);
     }
 }

@@ -83,6 +83,7 @@ public sealed partial class ServiceMachine
     private void EnterStartPost()
     {
         FeedWatchdog();
+        _runDeadline = null;
         EnterControl(ServiceState.StartPost, settings.StartPost, settings.StartTimeout, () => EnterRunning(ServiceResult.Success));
     }
 
@@ -104,7 +105,8 @@ public sealed partial class ServiceMachine
 
             bool isReloading = _lastNotification == ServiceNotification.Reloading;
             Enter(isReloading ? ServiceState.Reload : ServiceState.Running);
-            ArmAfter(isReloading ? settings.StartTimeout : settings.LongestRun);
+            _runDeadline ??= _now + settings.LongestRun;
+            Arm(isReloading ? _now + settings.StartTimeout : _runDeadline);
         }
         else if (_isMounted == false)
         {

@@ -22,6 +22,7 @@ public sealed partial class ServiceMachine(ServiceSettings settings)
     private ServiceNotification _lastNotification;
     private TimeSpan? _watchdog;
     private DateTimeOffset? _deadline;
+    private DateTimeOffset? _runDeadline;
     private DateTimeOffset _now;
     private ProcessView _view;
 
@@ -125,7 +126,7 @@ public sealed partial class ServiceMachine(ServiceSettings settings)
     }
 
     /// <summary>Called after the clock was set. The deadline moves by the same step, so that the wait stays as long as before.</summary>
-    public void OnClockSet(TimeSpan by) => _deadline += by;
+    public void OnClockSet(TimeSpan by) => (_deadline, _runDeadline) = (_deadline + by, _runDeadline + by);
 
     public ImmutableArray<ServiceAction> ResetFailed()
     {

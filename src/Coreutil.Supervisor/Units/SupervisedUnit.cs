@@ -110,8 +110,8 @@ public abstract class SupervisedUnit(UnitDefinition definition)
     /// <summary>True if a stop job was requested since the last start. Dependent units are then stopped by their own jobs, not as a side effect.</summary>
     public bool IsStopAsked { get; set; }
 
-    /// <summary>Returns true if the units that this one is bound to are active. Called before each start.</summary>
-    public Func<SupervisedUnit, bool> HasItsBindings { get; set; } = _ => true;
+    /// <summary>Returns a unit that this one is bound to and that is not active, or null. Called before each start.</summary>
+    public Func<string?> FindInactiveBinding { get; set; } = () => null;
 
     /// <summary>Called after every event that may have changed the visible state of the unit.</summary>
     public Action<SupervisedUnit> Touched { get; set; } = _ => { };
@@ -178,7 +178,7 @@ public abstract class SupervisedUnit(UnitDefinition definition)
             return StartOutcome.Refused;
         }
 
-        if (!HasItsBindings(this))
+        if (FindInactiveBinding() is not null)
         {
             return StartOutcome.DependencyMissing;
         }

@@ -371,6 +371,26 @@ public sealed class ServiceSupervisionTests : IAsyncLifetime
         Assert.Equal(result, await _host.ShowAsync("a.service", "Result"));
     }
 
+    // systemd.service(5): RuntimeMaxSec= counts from the activation.
+    [Fact]
+    public async Task A_reload_does_not_put_off_the_runtime_limit()
+    {
+        _host.Write("a.service", "[Service]\nExecStart=/a\nExecReload=/reload\nRuntimeMaxSec=60\n");
+        for (int life = 0; life < 2; life++)
+        {
+            await _host.DoAsync("start", "a.service");
+            await _host.PassAsync(TimeSpan.FromSeconds(40));
+            await _host.DoAsync("reload", "a.service");
+            await _host.ExitAsync("/reload");
+            await _host.PassAsync(TimeSpan.FromSeconds(19));
+            Assert.Equal("active/running", await _host.StatesAsync("a.service"));
+
+            await _host.PassAsync(TimeSpan.FromSeconds(2));
+            Assert.Equal("deactivating/stop-sigterm", await _host.StatesAsync("a.service"));
+            await _host.DieAsync("/a", Signals.Terminate);
+        }
+    }
+
     // systemctl(1), command kill.
     [Fact]
     public async Task A_signal_is_sent_to_the_selected_processes()
