@@ -5,7 +5,6 @@ namespace Coreutil.Core.Linux;
 /// <summary>The calls into libc, for all assemblies. Constants that depend on the architecture are in <see cref="Abi"/>.</summary>
 public static partial class LibC
 {
-    public const int NoSuchProcess = 3;
     public const int Interrupted = 4;
     public const int NoChild = 10;
     public const int TryAgain = 11;

@@ -5,15 +5,15 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Admission.DataRules;
 
 /// <summary>
-/// A deployment says before its first step that a unit cannot reach data that it newly names. Other commands leave a strict unit
-/// waiting, so fleetctl asks after them.
+/// A deployment says before its first step that a unit cannot reach data that it newly names, or no longer waits for. Other
+/// commands leave a strict unit waiting, so fleetctl asks after them.
 /// </summary>
 internal sealed class AbsentDataRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
         var proposal = outcome.Proposal;
-        var units = outcome.Changed.Where(job => NamesNewData(job, outcome)).Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
+        var units = outcome.Changed.Where(job => NamesNewData(job, outcome) || StopsWaiting(job, outcome)).ToLookup(job => job.Name);
         if (proposal.Kind != ProposalKind.Deployment || units.Count == 0)
         {
             yield break;
@@ -23,10 +23,13 @@ internal sealed class AbsentDataRule : IAdmissionRule
         foreach (var notice in notices.Where(notice => units.Contains(notice.Unit)))
         {
             // No command can choose a copy that does not exist yet, so the advice follows at the end of the deployment.
-            var weight = notice.IsWaiting ? Weight.Always : Weight.Warning;
+            var weight = notice.IsWaiting && units[notice.Unit].Any(job => NamesNewData(job, outcome)) ? Weight.Always : Weight.Warning;
             yield return new(notice.Unit, $"{notice.Unit} {notice.Cause}", notice.Unit) { Weight = weight };
         }
     }
+
+    private static bool StopsWaiting(Job job, Outcome outcome) => !job.Requirements.IsStrict
+        && outcome.Proposal.Before.Jobs.GetValueOrDefault(outcome.PresentNameOf(job)) is { Requirements.IsStrict: true };
 
     private static bool NamesNewData(Job job, Outcome outcome)
     {

@@ -39,7 +39,6 @@ public sealed class AbiTests
     /// <summary>The C expression for each constant of <see cref="LibC"/>.</summary>
     private static readonly Dictionary<string, string> _common = new()
     {
-        [nameof(LibC.NoSuchProcess)] = "ESRCH",
         [nameof(LibC.Interrupted)] = "EINTR",
         [nameof(LibC.NoChild)] = "ECHILD",
         [nameof(LibC.PidOpenCall)] = "SYS_pidfd_open",
