@@ -7,6 +7,8 @@ namespace Coreutil.FunctionalTests.Users;
 /// <summary>Does everything on two clusters at once: this tree's, which the user sees, and that of an earlier release.</summary>
 internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earlier) : IUserCluster
 {
+    private bool _haveParted;
+
     /// <summary>The commands that have succeeded only with the earlier release, each with this tree's output.</summary>
     public ConcurrentQueue<string> Refused { get; } = [];
 
@@ -31,6 +33,13 @@ internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earli
         var then = earlier.FleetctlAsync(Snapshot().Replace(Translate(line), ""), timeout);
         var now = await own.FleetctlAsync(line, timeout);
         var (exit, output) = await then;
+        // The user's Ctrl-C is no refusal, and the clusters differ if it has reached only one. The session notices a command that hangs.
+        _haveParted |= exit != now.Exit && (exit == UserSession.Interrupted || now.Exit == UserSession.Interrupted);
+        if (_haveParted)
+        {
+            return now;
+        }
+
         if (exit == 0 && now.Exit != 0)
         {
             Refused.Enqueue($"{line}\n{now.Output}");

@@ -101,7 +101,7 @@ internal sealed class ResultCheck
         // The extra instance of a drain or a restart is not the deployment's.
         units.RemoveAll(unit => unit.Text.Has("\nDeployment=0\n") || unit.Text.Has("\nDeployment=-1\n"));
         // A service takes the name of its adopted timer. As in each rename, the old unit stays without --prune.
-        units.RemoveAll(unit => output.Has($"{unit.Name} has no file any more, but stays, because only --prune"));
+        units.RemoveAll(unit => $"\n{output}".Has($"\n{unit.Name} has no file any more, but stays, because only --prune"));
         int count = units.Count(unit => !unit.IsTemplate);
         int wanted = Math.Max(1, file.Instances);
         if (count < wanted || (count > wanted && file.Tag.Data.Length == 0))

@@ -6,7 +6,7 @@ namespace Coreutil.Tests.Shared.Users;
 internal sealed class UserSession(IUserCluster cluster)
 {
     private const int Usage = 2;
-    private const int Interrupted = 130;
+    public const int Interrupted = 130;
     private const int SettleSeconds = 90;
     private static readonly TimeSpan _commandTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan _heldTimeout = TimeSpan.FromMinutes(3);
