@@ -114,7 +114,8 @@ public sealed class RemoteSetupTests
         await member.UntilAsync("test $(fleetctl list-machines --no-legend | wc -l) = 3");
         await member.ShellAsync($"{SetTurn} --ttl 1");
         await member.UntilAsync("grep 'as healthy as before' /root/log");
-        await Assert.ThrowsAsync<TimeoutException>(() => upgrade.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken));
+        await Task.Delay(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
+        Assert.False(upgrade.IsCompleted);
 
         await other.ShellAsync("systemctl start fleet.socket fleet");
         await upgrade;
