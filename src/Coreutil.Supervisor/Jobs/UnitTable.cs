@@ -168,19 +168,18 @@ public sealed class UnitTable(
                 return true;
             }
 
-            foreach (var other in ReferringTo(holder).Where(other => seen.Add(other.Name)))
+            // A unit that started another one when it ended is remembered as long as that one is.
+            foreach (string other in index.Naming(holder.Name).Concat(OutcomesOf(holder)).Where(_units.ContainsKey).Where(seen.Add))
             {
-                pending.Enqueue(other);
+                pending.Enqueue(_units[other]);
             }
         }
 
         return false;
     }
 
-    /// <summary>
-    /// Returns the inactive units that no unit in memory refers to. systemd drops such units. The search begins at units that have ended, and follows their
-    /// dependencies.
-    /// </summary>
+    /// <summary>Returns the inactive units that no unit in memory names. systemd drops such units.</summary>
+    /// <param name="ended">The search begins at these, and follows their dependencies.</param>
     public SupervisedUnit[] Unreferenced(IEnumerable<SupervisedUnit> ended)
     {
         var seen = new HashSet<SupervisedUnit>();
@@ -192,17 +191,16 @@ public sealed class UnitTable(
                 continue;
             }
 
-            foreach (string other in unit.Definition.Dependencies.Referred.Concat(ReferringTo(unit).Where(starter => OutcomesOf(starter).Contains(unit.Name)).Select(starter => starter.Name)))
+            var dependencies = unit.Definition.Dependencies;
+            var named = dependencies.Referred.Concat(dependencies.Conflicts).Concat(dependencies.After).Concat(dependencies.Before);
+            var starters = ReferringTo(unit).Where(starter => OutcomesOf(starter).Contains(unit.Name));
+            foreach (var other in named.Where(_units.ContainsKey).Select(name => _units[name]).Concat(starters))
             {
-                if (TryGet(other, out var loaded))
-                {
-                    pending.Enqueue(loaded);
-                }
+                pending.Enqueue(other);
             }
         }
 
-        // A unit that started another one when it ended is remembered as long as that one is.
-        return [.. seen.Where(unit => !IsInMemory(unit) && !OutcomesOf(unit).Any(name => TryGet(name, out var next) && IsInMemory(next)))];
+        return [.. seen.Where(unit => !IsInMemory(unit))];
     }
 
     private static IEnumerable<string> OutcomesOf(SupervisedUnit unit) =>

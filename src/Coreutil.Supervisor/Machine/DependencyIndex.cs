@@ -47,11 +47,10 @@ public sealed class DependencyIndex
     public IReadOnlyCollection<string> OrderedBy(string unit) => _ordered.Of(unit);
 
     /// <summary>Returns all units that name <paramref name="unit"/> in any list, with their dependencies.</summary>
-    public IncomingDependencies IncomingOf(string unit, Func<string, bool> counts)
-    {
-        var naming = ReferringTo(unit).Concat(RivalsOf(unit)).Concat(OrderedBy(unit)).Distinct().Where(counts);
-        return new(unit, [.. naming.Order(StringComparer.Ordinal).Select(name => (name, _known[name]))]);
-    }
+    public IncomingDependencies IncomingOf(string unit, Func<string, bool> counts) =>
+        new(unit, [.. Naming(unit).Where(counts).Order(StringComparer.Ordinal).Select(name => (name, _known[name]))]);
+
+    public IEnumerable<string> Naming(string unit) => ReferringTo(unit).Union(RivalsOf(unit)).Union(OrderedBy(unit));
 
     private IEnumerable<(Mentions Index, IEnumerable<string> Names)> Entries(UnitDependencies dependencies) =>
         [(_referring, dependencies.Referred), (_rivals, dependencies.Conflicts), (_ordered, dependencies.After.Concat(dependencies.Before))];

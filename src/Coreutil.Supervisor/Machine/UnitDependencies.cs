@@ -51,7 +51,7 @@ public sealed record UnitDependencies
     /// <summary>Returns true if this unit is stopped when <paramref name="other"/> leaves its active state without a stop job.</summary>
     public bool FollowsEndOf(string other) => BindsTo.Contains(other) || StopPropagatedFrom.Contains(other);
 
-    /// <summary>The units that stay in memory as long as this one does.</summary>
+    /// <summary>The units that this one names, except for conflicts and order.</summary>
     public IEnumerable<string> Referred => Needed.Concat(Requisite).Concat(Wants).Concat(PartOf).Concat(OnFailure).Concat(OnSuccess).Concat(Triggers)
         .Concat(PropagatesReloadTo).Concat(ReloadPropagatedFrom).Concat(PropagatesStopTo).Concat(StopPropagatedFrom);
 }

@@ -109,7 +109,6 @@ public sealed partial class UnitSupervisor
         {
             if (reaction.Setting is { } setting)
             {
-                unit.HasStartedOthers = reaction.Units.Length > 0;
                 StartOutcomes(unit, reaction.Units, setting);
             }
             else
@@ -130,7 +129,8 @@ public sealed partial class UnitSupervisor
 
     private void StartOutcomes(SupervisedUnit unit, ImmutableArray<string> names, string setting)
     {
-        if (names.Length > 0)
+        unit.HasStartedOthers = names.Length > 0;
+        if (unit.HasStartedOthers)
         {
             Report(unit, $"{unit.Name}: Triggering {setting}= dependencies.", Priorities.Information);
             Units.EnqueueAll(names, JobKind.Start);
