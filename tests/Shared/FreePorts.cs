@@ -42,12 +42,13 @@ internal static class FreePorts
         return first;
     }
 
+    /// <summary>Only binds, because a child process that is just starting would go on listening with its copy of the socket.</summary>
     private static bool IsFree(int port)
     {
-        using var listener = new TcpListener(IPAddress.Any, port);
+        using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            listener.Start();
+            probe.Bind(new IPEndPoint(IPAddress.Any, port));
             return true;
         }
         catch (SocketException)

@@ -31,7 +31,12 @@ internal sealed class TrialPorts : IDisposable
 
     public bool HasApiPort { get; }
 
-    public void Dispose() => _listeners.ForEach(listener => listener.Dispose());
+    /// <summary>Frees the ports. Closing is not enough, because a child process that is just starting has a copy of each socket.</summary>
+    public void Dispose()
+    {
+        _listeners.FindAll(listener => listener.Server.IsBound).ForEach(listener => listener.Server.Shutdown(SocketShutdown.Both));
+        _listeners.ForEach(listener => listener.Dispose());
+    }
 
     private bool TryListen(IPAddress address, int port)
     {

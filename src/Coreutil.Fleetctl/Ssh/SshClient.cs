@@ -70,27 +70,25 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     /// <exception cref="SshException">ssh ended before the port was open.</exception>
     public async Task<int> ForwardAsync(string target, CancellationToken cancel)
     {
-        using (var listener = new TcpListener(IPAddress.Loopback, 0))
+        using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        probe.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        int port = ((IPEndPoint)probe.LocalEndPoint!).Port;
+        probe.Close();
+        CloseForward();
+        _forwardArguments = WithKnownHosts(Settings).PortThroughTunnel(port, target);
+        _forward = StartTunnel(Settings, _forwardArguments, target);
+        while (!await LoopbackPort.IsOpenAsync(port, cancel))
         {
-            listener.Start();
-            int port = ((IPEndPoint)listener.LocalEndpoint).Port;
-            listener.Stop();
-            CloseForward();
-            _forwardArguments = WithKnownHosts(Settings).PortThroughTunnel(port, target);
-            _forward = StartTunnel(Settings, _forwardArguments, target);
-            while (!await LoopbackPort.IsOpenAsync(port, cancel))
+            // ssh may have handed the port to a master just now.
+            if (_forward.HasEnded && !await LoopbackPort.IsOpenAsync(port, cancel))
             {
-                // ssh may have handed the port to a master just now.
-                if (_forward.HasEnded && !await LoopbackPort.IsOpenAsync(port, cancel))
-                {
-                    throw await _forward.ReadFailureAsync(cancel);
-                }
-
-                await Task.Delay(_poll, context.Time, cancel);
+                throw await _forward.ReadFailureAsync(cancel);
             }
 
-            return port;
+            await Task.Delay(_poll, context.Time, cancel);
         }
+
+        return port;
     }
 
     public void Dispose()

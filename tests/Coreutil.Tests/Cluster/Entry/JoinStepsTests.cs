@@ -66,7 +66,7 @@ public sealed class JoinStepsTests : PreparedMember
     {
         await using var port = await ServeAsync(WithInviter());
 
-        await RefusalOfAsync(JoinAsync(Target with { Patience = TimeSpan.FromSeconds(1) }));
+        Assert.Matches("cannot connect", await RefusalOfAsync(JoinAsync(Target with { Patience = TimeSpan.FromSeconds(1) })));
 
         Assert.Equal(2, _requests);
     }
