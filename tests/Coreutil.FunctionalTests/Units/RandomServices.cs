@@ -101,8 +101,11 @@ internal static class RandomServices
         }
 
         unit.Append(random.Maybe(5, $"ExecStartPre={random.Pick("/t/bin/say pre", "/t/bin/serve pre say=up", "/t/bin/serve pre TERM=ignore say=up")}"));
-        unit.Append(random.Maybe(5, $"ExecReload={random.Pick("/t/bin/say reload", "/bin/false", "/t/bin/serve reload say=up", "/bin/kill -USR1 $MAINPID")}"));
-        unit.Append(random.Maybe(4, $"ExecStop={random.Pick("/t/bin/say stop", "/bin/false", "/t/bin/serve stop say=up", "/t/bin/serve stop TERM=ignore say=up", "/bin/kill -KILL $MAINPID")}"));
+        string[] reloads = ["/t/bin/say reload", "/bin/false", "/t/bin/serve reload say=up", Kill("USR1")];
+        unit.Append(random.Maybe(5, $"ExecReload={random.Pick(reloads)}"));
+        string[] stops =
+            ["/t/bin/say stop", "/bin/false", "/t/bin/serve stop say=up", "/t/bin/serve stop TERM=ignore say=up", Kill("KILL")];
+        unit.Append(random.Maybe(4, $"ExecStop={random.Pick(stops)}"));
         unit.Append(random.Maybe(4, $"ExecStopPost={random.Pick("/bin/sh -c '/t/bin/say post $$SERVICE_RESULT $$EXIT_CODE $$EXIT_STATUS'", "/bin/false", "/t/bin/serve post say=up", "/t/bin/serve post TERM=ignore say=up")}"));
         string[] mains = type switch
         {
@@ -121,4 +124,7 @@ internal static class RandomServices
     }
 
     private static string Command(Random random, string stage) => $"{stage}={string.Format(CultureInfo.InvariantCulture, random.Pick(_commands), stage)}";
+
+    /// <summary>The command pauses, because the states depend on whether it or the main process ends first.</summary>
+    private static string Kill(string signal) => $"/bin/sh -c '/bin/kill -{signal} $$MAINPID && exec sleep 0.2'";
 }
