@@ -457,9 +457,15 @@ internal sealed class FleetMember
     /// </summary>
     private async Task HoldWhileStoppingAsync(TimeSpan longest, CancellationToken cancel)
     {
-        while (!_config.Fence && Presence.IsRegistered && !Units.Current.IsEmpty
-            && !await ExpectedFailure.TryAsync(Registry.HoldMachineAsync(_id, longest, cancel)))
+        for (bool isRetry = false; !_config.Fence && Presence.IsRegistered && !Units.Current.IsEmpty; isRetry = true)
         {
+            if (await ExpectedFailure.TryAsync(Registry.HoldMachineAsync(_id, longest, cancel)))
+            {
+                // A store that was away may have lost the states, and only they tell which units the hold is for.
+                await (isRetry ? _publisher.PublishAsync(cancel) : Task.CompletedTask);
+                return;
+            }
+
             await Task.Delay(_retry, _time, cancel);
         }
     }
