@@ -46,18 +46,6 @@ internal static class PrivateFiles
         SyncNames(Path.GetDirectoryName(target)!);
     }
 
-    /// <summary>Returns the path, with a number at its end if it is taken.</summary>
-    public static string FreePath(string wanted)
-    {
-        string path = wanted;
-        for (int number = 2; Path.Exists(path); number++)
-        {
-            path = $"{wanted}-{number}";
-        }
-
-        return path;
-    }
-
     public static void SyncNames(string directory)
     {
         int descriptor = LibC.Open(directory, LibC.OpenRead | LibC.OpenCloseOnExec, 0);

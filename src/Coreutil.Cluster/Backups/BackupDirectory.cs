@@ -56,7 +56,7 @@ internal sealed partial class BackupDirectory(string path)
             PrivateFiles.Seal(folder.Path);
             Backup.Open(folder.Path);
             string name = manifest.Time.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-            string finished = PrivateFiles.FreePath(Path.Combine(path, name));
+            string finished = FileKinds.FreePath(Path.Combine(path, name));
             PrivateFiles.Move(unfinished, finished);
             return finished;
         }

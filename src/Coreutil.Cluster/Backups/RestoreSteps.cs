@@ -1,4 +1,5 @@
 using Coreutil.Cluster.Join;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Terminals;
 
@@ -105,7 +106,7 @@ internal sealed class RestoreSteps(
             using var step = progress?.Begin(() => "Building the new store");
             var succession = await staging.WriteStoreAsync(cancel);
             string keys = machine.Files.Location;
-            string? keptKeys = Directory.Exists(keys) ? PrivateFiles.FreePath($"{keys}.before-restore") : null;
+            string? keptKeys = Directory.Exists(keys) ? FileKinds.FreePath($"{keys}.before-restore") : null;
             plan = new(backup, source.IsExternal ? null : machine.Store.ChooseKeptPath(), keptKeys, succession);
         }
         catch
@@ -160,7 +161,7 @@ internal sealed class RestoreSteps(
         string keys = machine.Files.Location;
         if (Directory.Exists(keys))
         {
-            PrivateFiles.Move(keys, PrivateFiles.FreePath(plan.KeptKeys ?? $"{keys}.before-restore"));
+            PrivateFiles.Move(keys, FileKinds.FreePath(plan.KeptKeys ?? $"{keys}.before-restore"));
         }
 
         PrivateFiles.Move(new ClusterDirectory(RestorePlan.StagedIn(machine.Root)).Location, keys);

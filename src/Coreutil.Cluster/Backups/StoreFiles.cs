@@ -1,3 +1,4 @@
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Startup;
@@ -21,7 +22,7 @@ internal sealed record StoreFiles(string DataDirectory, string WalDirectory)
     public Etcd.Api.Member[] ReadMembers() => [.. DataDirectoryBackup.ReadMembers(DataDirectory, WalDirectory)];
 
     /// <summary>Returns the path that the present data will get, or null if there is none.</summary>
-    public string? ChooseKeptPath() => Directory.Exists(Member) ? PrivateFiles.FreePath($"{Member}.before-restore") : null;
+    public string? ChooseKeptPath() => Directory.Exists(Member) ? FileKinds.FreePath($"{Member}.before-restore") : null;
 
     /// <summary>Proves that etcd does not run on the present data, and keeps it from starting.</summary>
     /// <exception cref="BackupException">etcd runs.</exception>
@@ -46,7 +47,7 @@ internal sealed record StoreFiles(string DataDirectory, string WalDirectory)
         if (Directory.Exists(Member))
         {
             // A boot between two calls may have let etcd make another directory.
-            PrivateFiles.Move(Member, PrivateFiles.FreePath(kept ?? $"{Member}.before-restore"));
+            PrivateFiles.Move(Member, FileKinds.FreePath(kept ?? $"{Member}.before-restore"));
         }
 
         using (var data = HeldPath.Open(DataDirectory))

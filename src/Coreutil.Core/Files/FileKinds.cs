@@ -50,6 +50,18 @@ public static class FileKinds
         }
     }
 
+    /// <summary>Returns the path, with a number at its end if it is taken.</summary>
+    public static string FreePath(string wanted)
+    {
+        string path = wanted;
+        for (int number = 2; Path.Exists(path); number++)
+        {
+            path = $"{wanted}-{number}";
+        }
+
+        return path;
+    }
+
     private static FileKind AskKernel(string path)
     {
         if (FileStatus.Of(path) is { } status)

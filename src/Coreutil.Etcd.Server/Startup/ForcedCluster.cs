@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Files;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
@@ -53,7 +54,7 @@ internal static partial class ForcedCluster
             machine.Record(migration);
         }
 
-        string kept = isDamaged ? FreePath(data.WalPath + ".damaged") : data.WalPath + SetAside;
+        string kept = isDamaged ? FileKinds.FreePath(data.WalPath + ".damaged") : data.WalPath + SetAside;
         if (isDamaged)
         {
             LogLoss(logger, stored.Fault!, log.Last.Index, DataLoss.Describe(log));
@@ -71,17 +72,6 @@ internal static partial class ForcedCluster
         WriteLog(data.WalPath, kept, identity, new HardState(Math.Max(log.State.Term, log.Last.Term), null, log.Last.Index), log.Last);
         string old = log.Writer.Length > 0 ? new NodeId(MemberIdentity.Parse(log.Writer).Cluster).ToString() : "unknown";
         LogMade(logger, old, identity.ToString(), members.Length, kept);
-    }
-
-    private static string FreePath(string wanted)
-    {
-        string path = wanted;
-        for (int number = 2; Path.Exists(path); number++)
-        {
-            path = $"{wanted}-{number}";
-        }
-
-        return path;
     }
 
     /// <summary>Copies the snapshot beside the damaged log that builds on it, because later snapshots replace it.</summary>
