@@ -45,8 +45,8 @@ public static class Requirements
         bool isOwnPort = MetricsAddress.TryParse(present ?? "", out var open, out _) && open.Port == wanted.Port;
         try
         {
-            using var trial = new TcpListener(wanted.Address, isOwnPort ? 0 : wanted.Port);
-            trial.Start();
+            using var trial = new Socket(wanted.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            trial.Bind(new IPEndPoint(wanted.Address, isOwnPort ? 0 : wanted.Port));
         }
         catch (SocketException refused)
         {
