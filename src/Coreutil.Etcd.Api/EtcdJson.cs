@@ -220,7 +220,7 @@ public static class EtcdJson
         EndNode(writer, node, hasChildren: !children.IsEmpty);
     }
 
-    private static string Text(JsonElement parent, ReadOnlySpan<byte> name) =>
+    public static string Text(JsonElement parent, ReadOnlySpan<byte> name) =>
         parent.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() ?? "" : "";
 
     private static ulong Number(JsonElement parent, ReadOnlySpan<byte> name) =>

@@ -80,13 +80,10 @@ public sealed class MembersApi(EtcdHttpClient http) : IMembersApi
     }
 
     private static Member Read(JsonElement member) =>
-        new(IdOf(Text(member, "id"u8)), Text(member, "name"u8), member.Texts("peerURLs"), member.Texts("clientURLs"));
+        new(IdOf(EtcdJson.Text(member, "id"u8)), EtcdJson.Text(member, "name"u8), member.Texts("peerURLs"), member.Texts("clientURLs"));
 
     private static ulong IdOf(string hex) =>
         ulong.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : throw new JsonException("a member without an ID");
-
-    private static string Text(JsonElement parent, ReadOnlySpan<byte> name) =>
-        parent.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String ? text.GetString() ?? "" : "";
 
     private static string PeerUrls(ImmutableArray<string> urls) => EtcdJson.FormatObject(writer =>
     {

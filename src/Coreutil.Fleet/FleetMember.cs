@@ -462,7 +462,11 @@ internal sealed class FleetMember
             if (await ExpectedFailure.TryAsync(Registry.HoldMachineAsync(_id, longest, cancel)))
             {
                 // A store that was away may have lost the states, and only they tell which units the hold is for.
-                await (isRetry ? _publisher.PublishAsync(cancel) : Task.CompletedTask);
+                if (isRetry)
+                {
+                    await _publisher.PublishAsync(cancel);
+                }
+
                 return;
             }
 

@@ -93,8 +93,8 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         // Use the last value of a repeated flag, unless it takes a list.
         var repeated = read.Flags.GroupBy(flag => flag.Option);
         GoFlagValue[] flags = [.. repeated.SelectMany(same => same.Key is Option<string[]> ? same : same.TakeLast(1))];
-        var ofRoot = flags.Where(flag => root.Options.Contains(flag.Option)).SelectMany(Words);
-        var ofCommand = flags.Where(flag => command.Options.Contains(flag.Option)).SelectMany(Words);
+        var ofRoot = flags.Where(flag => root.Options.Contains(flag.Option)).SelectMany(flag => flag.Words);
+        var ofCommand = flags.Where(flag => command.Options.Contains(flag.Option)).SelectMany(flag => flag.Words);
         return new CommandLineReading.Canonical([.. ofRoot, .. NamesOf(path), .. ofCommand, "--", .. words.Skip(path.Length)]);
 
         // Two subcommands can have a flag with the same name too.
@@ -200,8 +200,6 @@ internal sealed class FleetctlStyle(string program, string version) : CommandLin
         context.Error.WriteLine($"Run '{program} --help' for usage.");
         return new CommandLineReading.Answered(ExitCode.Usage);
     }
-
-    private static IEnumerable<string> Words(GoFlagValue flag) => flag.Value.Length > 0 ? [flag.Canonical] : [flag.Option.Name, ""];
 
     private string HelpFor(AppletContext context, Command root, Command[] path) =>
         context.OutTerminal is { } terminal ? Help(root, [.. NamesOf(path)], terminal)

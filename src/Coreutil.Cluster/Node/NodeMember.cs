@@ -67,10 +67,15 @@ public sealed class NodeMember(NodeRequest request)
     /// <exception cref="JoinException">A running node has the same local ID.</exception>
     public IDisposable? HoldLocalId()
     {
+        if (LocalId is null)
+        {
+            return null;
+        }
+
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(request.CredentialsDirectory)!);
-            return LocalId is null ? null : LockFile.TryTake($"{request.CredentialsDirectory}.{LocalId}.lock") ?? throw new JoinException(
+            return LockFile.TryTake($"{request.CredentialsDirectory}.{LocalId}.lock") ?? throw new JoinException(
                 $"a node with the name in {LocalIdFile} runs already: stop it, or write another name there if this directory is a copy");
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)

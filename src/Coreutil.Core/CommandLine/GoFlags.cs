@@ -146,6 +146,9 @@ public readonly record struct GoFlagValue(Option Option, string Value)
 {
     /// <summary>The unambiguous form for System.CommandLine.</summary>
     public string Canonical => $"{Option.Name}={Value}";
+
+    /// <summary>An empty value becomes a separate word, because System.CommandLine reads "--name=" as an option without a value.</summary>
+    public IEnumerable<string> Words => Value.Length > 0 ? [Canonical] : [Option.Name, ""];
 }
 
 public abstract record GoFlagResult

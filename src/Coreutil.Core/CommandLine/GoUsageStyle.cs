@@ -22,7 +22,7 @@ public class GoUsageStyle : CommandLineStyle
         switch (result)
         {
             case GoFlagResult.Parsed parsed:
-                return new CommandLineReading.Canonical([.. Last(parsed.Flags).SelectMany(Canonical)]);
+                return new CommandLineReading.Canonical([.. Last(parsed.Flags).SelectMany(flag => flag.Words)]);
             case GoFlagResult.HelpRequested when context.ErrorTerminal is { } terminal:
                 context.Error.Write(Help(root, [], terminal));
                 return new CommandLineReading.Answered(ExitCode.Success);
@@ -57,9 +57,6 @@ public class GoUsageStyle : CommandLineStyle
 
     private static IEnumerable<GoFlagValue> Last(ImmutableArray<GoFlagValue> flags) =>
         flags.Where((flag, at) => flag.Option.ValueType.IsArray || !flags.Skip(at + 1).Any(later => later.Option == flag.Option));
-
-    /// <summary>An empty value becomes a separate word, because System.CommandLine reads "--name=" as an option without a value.</summary>
-    private static IEnumerable<string> Canonical(GoFlagValue flag) => flag.Value.Length > 0 ? [flag.Canonical] : [flag.Option.Name, ""];
 
     private static string TypeName(Option option) =>
         GoFlags.IsBoolean(option) ? "" : option.ValueType == typeof(int) ? "int" : option.ValueType.IsArray ? "value" : "string";

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Microsoft.AspNetCore.Http;
 
@@ -20,6 +21,9 @@ internal static class Reply
         // Kestrel ends the write when the client disconnects, so it needs no token.
         return HttpMethods.IsHead(context.Request.Method) || body.IsEmpty ? Task.CompletedTask : WriteInPartsAsync(response.Body, body);
     }
+
+    public static Task JsonAsync(HttpContext context, int status, Action<Utf8JsonWriter> write) =>
+        WriteAsync(context, status, Json, EtcdJson.Write(write, endsLine: true));
 
     public static Task TextAsync(HttpContext context, int status, string text) =>
         WriteAsync(context, status, PlainText, Encoding.UTF8.GetBytes(text));

@@ -48,7 +48,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
     private Task ShowSwitchAsync(HttpContext context)
     {
         Identify(context);
-        return SendAsync(context, StatusCodes.Status200OK, writer =>
+        return Reply.JsonAsync(context, StatusCodes.Status200OK, writer =>
         {
             writer.WriteStartObject();
             writer.WriteBoolean("enabled"u8, auth.IsEnabled);
@@ -57,7 +57,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
     }
 
     private Task ListAsync(HttpContext context, Action<Utf8JsonWriter> write) =>
-        Reply.ByMethodAsync(context, ("GET", () => AsRootAsync(context, () => SendAsync(context, StatusCodes.Status200OK, write))));
+        Reply.ByMethodAsync(context, ("GET", () => AsRootAsync(context, () => Reply.JsonAsync(context, StatusCodes.Status200OK, write))));
 
     private Task UserAsync(HttpContext context, string name) => ItemAsync(
         context, () => ShowUserAsync(context, name), () => PutUserAsync(context, name), () => auth.DeleteUserAsync(name, context.RequestAborted));
@@ -80,7 +80,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
 
         string? missing = user.Roles.IsDefault ? null : user.Roles.FirstOrDefault(role => auth.Role(role) is null);
         return missing is null
-            ? SendAsync(context, StatusCodes.Status200OK, writer => WriteUser(writer, user))
+            ? Reply.JsonAsync(context, StatusCodes.Status200OK, writer => WriteUser(writer, user))
             : Reply.MessageAsync(context, StatusCodes.Status404NotFound, $"auth: Role {missing} does not exist.");
     }
 
@@ -105,11 +105,11 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         bool isCreated = !isUpdate && change.Roles.IsDefaultOrEmpty;
         await (user is null
             ? RefuseAsync(context, failure!)
-            : SendAsync(context, isCreated ? StatusCodes.Status201Created : StatusCodes.Status200OK, user.WriteTo));
+            : Reply.JsonAsync(context, isCreated ? StatusCodes.Status201Created : StatusCodes.Status200OK, user.WriteTo));
     }
 
     private Task ShowRoleAsync(HttpContext context, string name) => auth.Role(name) is { } role
-        ? SendAsync(context, StatusCodes.Status200OK, role.WriteTo)
+        ? Reply.JsonAsync(context, StatusCodes.Status200OK, role.WriteTo)
         : Reply.MessageAsync(context, StatusCodes.Status404NotFound, $"auth: Role {name} does not exist.");
 
     private async Task PutRoleAsync(HttpContext context, string name)
@@ -128,7 +128,7 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
             ? await auth.UpdateRoleAsync(change!, context.RequestAborted)
             : (change, await auth.CreateRoleAsync(change!, context.RequestAborted));
         await (failure is null
-            ? SendAsync(context, isUpdate ? StatusCodes.Status200OK : StatusCodes.Status201Created, role!.WriteTo)
+            ? Reply.JsonAsync(context, isUpdate ? StatusCodes.Status200OK : StatusCodes.Status201Created, role!.WriteTo)
             : RefuseAsync(context, failure));
     }
 
@@ -203,7 +203,4 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         : RefuseAsync(context, refusal);
 
     private static Task RefuseAsync(HttpContext context, AuthRefusal refusal) => Reply.MessageAsync(context, (int)refusal.Status, refusal.Message);
-
-    private static Task SendAsync(HttpContext context, int status, Action<Utf8JsonWriter> write) =>
-        Reply.WriteAsync(context, status, Reply.Json, EtcdJson.Write(write, endsLine: true));
 }

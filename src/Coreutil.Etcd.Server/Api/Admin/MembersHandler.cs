@@ -48,14 +48,14 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
 
     private Task ReadAsync(HttpContext context, string id, ImmutableArray<Member> members) => id switch
     {
-        "" => SendAsync(context, StatusCodes.Status200OK, writer =>
+        "" => Reply.JsonAsync(context, StatusCodes.Status200OK, writer =>
         {
             writer.WriteStartObject();
             writer.WriteArray("members", members, known => known.WriteTo(writer));
             writer.WriteEndObject();
         }),
         "voters" => ReadAsync(context, "", [.. members.Where(known => !known.IsLearner)]),
-        "leader" when member.Leader is { } leader => SendAsync(context, StatusCodes.Status200OK, leader.WriteTo),
+        "leader" when member.Leader is { } leader => Reply.JsonAsync(context, StatusCodes.Status200OK, leader.WriteTo),
         "leader" => Reply.MessageAsync(context, StatusCodes.Status503ServiceUnavailable, "During election"),
         _ => Reply.MessageAsync(context, StatusCodes.Status404NotFound, "Not found"),
     };
@@ -82,7 +82,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
         var added = new Member(MemberIdentity.MemberId(urls, "", member.Loop.Time.GetUtcNow()), "", urls, []);
         if (await ChangeAsync(context, MembershipChangeKind.AddLearner, added, added.IdText))
         {
-            await SendAsync(context, StatusCodes.Status201Created, added.WriteTo);
+            await Reply.JsonAsync(context, StatusCodes.Status201Created, added.WriteTo);
         }
     }
 
@@ -253,9 +253,6 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
 
     private static Task NoSuchMemberAsync(HttpContext context, string id) =>
         Reply.MessageAsync(context, StatusCodes.Status404NotFound, $"No such member: {id}");
-
-    private static Task SendAsync(HttpContext context, int status, Action<Utf8JsonWriter> write) =>
-        Reply.WriteAsync(context, status, Reply.Json, EtcdJson.Write(write, endsLine: true));
 
     [LoggerMessage(EventId = 13, Level = LogLevel.Error, Message = "etcdserver: refused {What}: {Cause}")]
     private static partial void LogRefused(ILogger logger, string what, string cause);
