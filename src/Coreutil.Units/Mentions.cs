@@ -1,9 +1,9 @@
 namespace Coreutil.Units;
 
-/// <summary>For each word of a setting, the names of the units that have it.</summary>
+/// <summary>For each word, such as that of a setting or a machine ID, the sorted names of the units that have it.</summary>
 public sealed class Mentions
 {
-    private readonly Dictionary<string, HashSet<string>> _names = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SortedSet<string>> _names = new(StringComparer.Ordinal);
 
     public bool IsEmpty => _names.Count == 0;
 

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -16,7 +17,7 @@ public sealed partial class Board
         var changed = machineIds.Where(id => !ReferenceEquals(Machines.GetValueOrDefault(id), state.Machines.GetValueOrDefault(id)))
             .Concat(_moved.Values.OfType<string>())
             .ToHashSet(StringComparer.Ordinal);
-        var arrivals = new NameIndex();
+        var arrivals = new Mentions();
         foreach (string name in units.Union(_moved.Keys))
         {
             var (before, after) = (_jobs.GetValueOrDefault(name), state.Jobs.GetValueOrDefault(name));
@@ -29,7 +30,7 @@ public sealed partial class Board
             changed.UnionWith(new[] { before?.TargetMachine, after?.TargetMachine }.OfType<string>());
             if (after?.TargetMachine is { } machineId)
             {
-                arrivals.Add(machineId, name);
+                arrivals.Add(name, [machineId]);
             }
         }
 
@@ -51,23 +52,16 @@ public sealed partial class Board
     {
         if (before?.Requirements.Triggered is { } earlier)
         {
-            _triggers.Remove(earlier, name);
+            _triggers.Remove(name, [earlier]);
         }
 
         if (after?.Requirements.Triggered is { } service)
         {
-            _triggers.Add(service, name);
+            _triggers.Add(name, [service]);
         }
 
-        foreach (string peer in before?.Requirements.Peers ?? [])
-        {
-            _followers.Remove(peer, name);
-        }
-
-        foreach (string peer in after?.Requirements.Peers ?? [])
-        {
-            _followers.Add(peer, name);
-        }
+        _followers.Remove(name, before?.Requirements.Peers ?? []);
+        _followers.Add(name, after?.Requirements.Peers ?? []);
     }
 
     /// <summary>Gives the machine those of the sorted units that are placed on it.</summary>

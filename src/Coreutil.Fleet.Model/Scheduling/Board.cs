@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Units;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -15,10 +16,10 @@ public sealed partial class Board
     private readonly SortedSet<MachineUnits> _byLoad = new(Comparer<MachineUnits>.Create(CompareLoads));
 
     // The timers, sockets and paths by the unit that they start.
-    private readonly NameIndex _triggers = new();
+    private readonly Mentions _triggers = new();
 
     // All jobs by the units in their MachineOf=.
-    private readonly NameIndex _followers = new();
+    private readonly Mentions _followers = new();
 
     // The jobs whose machine differs from that in the state. Null: the job has none.
     private readonly Dictionary<string, string?> _moved = new(StringComparer.Ordinal);

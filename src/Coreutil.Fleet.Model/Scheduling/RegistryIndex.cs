@@ -8,8 +8,8 @@ namespace Coreutil.Fleet.Scheduling;
 /// <summary>Answers the questions for which the engine would otherwise read all jobs and states of a snapshot.</summary>
 public sealed class RegistryIndex
 {
-    private readonly NameIndex _jobs = new();
-    private readonly NameIndex _states = new();
+    private readonly Mentions _jobs = new();
+    private readonly Mentions _states = new();
     private readonly SortedSet<string> _homeless = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _extras = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _troubled = new(StringComparer.Ordinal);
@@ -79,13 +79,13 @@ public sealed class RegistryIndex
     {
         if (Snapshot.Jobs.GetValueOrDefault(name)?.TargetMachine is { } left)
         {
-            _jobs.Remove(left, name);
+            _jobs.Remove(name, [left]);
             machines.Add(left);
         }
 
         if (job?.TargetMachine is { } target)
         {
-            _jobs.Add(target, name);
+            _jobs.Add(name, [target]);
             machines.Add(target);
         }
 
@@ -98,14 +98,14 @@ public sealed class RegistryIndex
         var (before, after) = (Snapshot.StatesByUnit.GetValueOrDefault(name), snapshot.StatesByUnit.GetValueOrDefault(name));
         foreach (var gone in Snapshot.StatesOf(name).Where(state => after?.ContainsKey(state.MachineId) != true))
         {
-            _states.Remove(gone.MachineId, name);
+            _states.Remove(name, [gone.MachineId]);
             machines.Add(gone.MachineId);
         }
 
         // A global unit has a state on each machine, and most of them stay as they are.
         foreach (var changed in snapshot.StatesOf(name).Where(state => before?.GetValueOrDefault(state.MachineId) != state))
         {
-            _states.Add(changed.MachineId, name);
+            _states.Add(name, [changed.MachineId]);
             machines.Add(changed.MachineId);
         }
 

@@ -22,9 +22,8 @@ internal static class DaemonChecks
             "etcd", "ETCD_", [.. EtcdFlags.All.Select(flag => flag.Variable), .. _etcdWithoutFlag],
             RefuseEtcdValue, RefuseEtcd, (_, _) => []),
         Fleet: new(
-            "fleetd", "FLEET_", [.. FleetConfigReader.Options.Select(FleetVariable)], RefuseFleetValue, RefuseFleet, FindFleetWarnings));
-
-    private static string FleetVariable(string option) => $"FLEET_{option.ToUpperInvariant()}";
+            "fleetd", "FLEET_", [.. FleetConfigReader.Options.Select(FleetConfigReader.VariableOf)],
+            RefuseFleetValue, RefuseFleet, FindFleetWarnings));
 
     private static string? RefuseEtcdValue(string variable, string value) =>
         !_etcdWithoutFlag.Contains(variable)
