@@ -16,7 +16,7 @@ namespace Coreutil.Fleet.Scheduling;
 /// <item>A timer, socket or path also depends on its service, which may be on another machine or on none.</item>
 /// <item>A unit also depends on the records of the data that it names.</item>
 /// <item>An absent machine depends on the time and on jobs that have left it, so each pass looks at it.</item>
-/// <item>Global units and operations can concern any machine. They change rarely, and then the planner begins anew.</item>
+/// <item>Changes of global units and operations, and a settling registry, concern any machine. Then the planner begins anew.</item>
 /// </list>
 /// </summary>
 internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = null)
@@ -128,7 +128,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
     /// <summary>Brings the board up to date, and notes the machines that this changes.</summary>
     private Board BoardOf(ClusterState state)
     {
-        if (_kept is var (board, before) && HasSameOperations(before, state)
+        if (_kept is var (board, before)  && !state.IsSettling&& HasSameOperations(before, state)
             && !_changedUnits.Any(name => ConcernsAllMachines(name, before, state, board)))
         {
             board.Follow(state, _changedUnits, _unchecked);

@@ -194,6 +194,13 @@ public static class Schedule
             return move.Failure ?? move.Purpose;
         }
 
+        // The job may have been placed before the machine that runs it had registered.
+        bool isContested = state.IsSettling && state.HoldersOf(job.Name).Count() > 1;
+        if (isContested && state.States[job.Name].GetValueOrDefault(machineId)?.State.Activity != Activity.Active)
+        {
+            return "the registry lost its data, and another machine has the unit too";
+        }
+
         if ((state.WhyTransferred(job, machineId) ?? DataPull.WhyLeave(job, machineId, state)) is { } wrongData)
         {
             return wrongData;

@@ -139,6 +139,26 @@ public sealed class ScheduleTests
         Assert.Equal([decision], Decide(cluster with { IsSettling = true, States = states.SetItem("a.service", copies) }));
     }
 
+    [Theory]
+    [InlineData("inactive", true, "m2")]
+    [InlineData("failed", true, "m2")]
+    [InlineData("active", true, "m1")]
+    [InlineData("inactive", false, "m1")]
+    public void A_running_copy_is_kept_although_its_machine_registers_late(string stateOnFirst, bool isSettling, string machine)
+    {
+        var states = StatesOf("a.service", ["m1", "m2"]);
+        var copies = states["a.service"];
+        copies = copies.SetItem("m1", copies["m1"] with { State = new("loaded", stateOnFirst, "any") })
+            .SetItem("m2", copies["m2"] with { State = new("loaded", "active", "running") });
+        var cluster = ClusterOf([Machine("m1"), Machine("m2")], Job("a.service", "m1"));
+        cluster = cluster with { IsSettling = isSettling, States = states.SetItem("a.service", copies) };
+
+        cluster = cluster.With(Schedule.Decide(cluster));
+        cluster = cluster.With(Schedule.Decide(cluster));
+
+        Assert.Equal(machine, cluster.Jobs["a.service"].TargetMachine);
+    }
+
     // The old machine removes its state after the unit has stopped. This change causes the next pass of the engine.
     [Theory]
     [InlineData("m1", "", "+a.service@m1", null)] // the unit is wanted again and returns

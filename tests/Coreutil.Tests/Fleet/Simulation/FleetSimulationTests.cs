@@ -45,6 +45,11 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     public void The_stop_of_a_copy_that_the_user_replaced_during_its_start_is_no_disturbance() =>
         Assert.Null(FleetWorld.Run(FleetPlan.Of(2075))?.Message);
 
+    // In this seed a machine with a stopped copy is the first to register after the store has lost its data.
+    [Fact]
+    public void A_new_registry_prefers_the_running_copy_to_a_stopped_one() =>
+        Assert.Null(FleetWorld.Run(FleetPlan.Of(413220453) with { HasOperations = true })?.Message);
+
     // In this seed a fleetd is stopped while the store loses its data, and its unit needs 90 seconds to stop.
     [Fact]
     public void A_new_registry_waits_for_the_units_of_a_fleetd_that_ends() =>

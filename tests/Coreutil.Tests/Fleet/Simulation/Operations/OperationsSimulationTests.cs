@@ -38,9 +38,9 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     [Theory]
     [InlineData("scale", nameof(Mistake.PassEveryCheck), 303)]
     [InlineData("done", nameof(Mistake.PassEveryCheck), 28)]
-    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 166)]
-    [InlineData("surge", nameof(Mistake.PassEveryCheck), 366)]
-    [InlineData("extra", nameof(Mistake.EndARestoreEarly), 27)]
+    [InlineData("migrated", nameof(Mistake.ReportEveryStartAsDone), 177)]
+    [InlineData("surge", nameof(Mistake.PassEveryCheck), 375)]
+    [InlineData("extra", nameof(Mistake.EndARestoreEarly), 33)]
     public void Each_invariant_detects_a_rare_mistake(string invariant, string name, int first)
     {
         FleetSimulationTests.SkipUnlessRareMistakesAreWanted();
