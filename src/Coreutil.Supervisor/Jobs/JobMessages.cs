@@ -52,7 +52,7 @@ public static class JobMessages
                 "socket" => "Failed to listen on {0}.",
                 _ => "Failed to start {0}.",
             },
-            (JobKind.Start or JobKind.VerifyActive, JobResult.Dependency) => "Dependency failed for {0}.",
+            (JobKind.Start, JobResult.Dependency) => "Dependency failed for {0}.",
             (JobKind.Start, JobResult.Timeout) => type == "device" ? "Timed out waiting for device {0}." : "Timed out starting {0}.",
             (JobKind.Start, JobResult.Unsupported) => "Starting of {0} unsupported.",
             (JobKind.Start, JobResult.Assert) => "Assertion failed for {0}.",

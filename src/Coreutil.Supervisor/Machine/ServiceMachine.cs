@@ -70,12 +70,12 @@ public sealed partial class ServiceMachine(ServiceSettings settings)
         return Finish();
     }
 
-    /// <summary>Called when a start is refused because of too many starts (StartLimitBurst=).</summary>
-    public ImmutableArray<ServiceAction> RefuseStart(DateTimeOffset now, ProcessView view)
+    /// <summary>Called when a start is refused, as after too many starts (StartLimitBurst=).</summary>
+    public ImmutableArray<ServiceAction> RefuseStart(string reason, ServiceResult result, DateTimeOffset now, ProcessView view)
     {
         Begin(now, view);
-        _actions.Add(new ServiceAction.Report("Start request repeated too quickly.", Priorities.Warning));
-        EnterDead(ServiceResult.StartLimitHit, mayRestart: false);
+        _actions.Add(new ServiceAction.Report(reason, Priorities.Warning));
+        EnterDead(result, mayRestart: false);
         return Finish();
     }
 

@@ -57,6 +57,9 @@ public sealed class Transaction(Func<string, UnitNode?> find, DependencyIndex in
             return refusal;
         }
 
+        // The Conflicts= of other units come last, because they cannot refuse this request.
+        var starts = _jobs.Where(job => job.Value is JobKind.Start or JobKind.Restart);
+        AddOptional([.. starts.SelectMany(job => index.RivalsOf(job.Key))], JobKind.Stop);
         foreach (var (unit, job) in _jobs.ToArray())
         {
             bool isThere = find(unit) is { } node && ((job is JobKind.Start && node.IsActive) || (job == JobKind.Stop && node.IsIdle));
@@ -164,19 +167,23 @@ public sealed class Transaction(Func<string, UnitNode?> find, DependencyIndex in
             }
         }
 
-        foreach (string wanted in dependencies.Wants)
+        AddOptional(dependencies.Wants, JobKind.Start);
+        var rivals = dependencies.Conflicts.Where(rival => find(rival) is not null);
+        return rivals.Select(rival => Add(rival, JobKind.Stop)).FirstOrDefault(refusal => refusal is not null);
+    }
+
+    /// <summary>A job that is refused is left out without a message, and so is everything that it pulled in.</summary>
+    private void AddOptional(ImmutableArray<string> units, JobKind kind)
+    {
+        foreach (string unit in units)
         {
-            // A wanted unit that cannot be started is left out without a message, and so is everything that it pulled in.
             var before = _jobs.ToImmutable();
-            if (Add(wanted, JobKind.Start) is not null)
+            if (Add(unit, kind) is not null)
             {
                 _jobs.Clear();
                 _jobs.AddRange(before);
             }
         }
-
-        string[] rivals = [.. dependencies.Conflicts.Concat(index.RivalsOf(unit).Where(other => other != unit))];
-        return rivals.Distinct().Where(rival => find(rival) is not null).Select(rival => Add(rival, JobKind.Stop)).FirstOrDefault(refusal => refusal is not null);
     }
 
     private TransactionResult.Refused? AddFollowers(string unit, JobKind kind)

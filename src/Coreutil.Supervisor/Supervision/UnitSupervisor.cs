@@ -114,7 +114,7 @@ public sealed partial class UnitSupervisor : IDisposable
             NotifyAddress = _notify.Address,
             Post = Post,
             Guard = _guard,
-            EnqueueRestart = name => Units.Enqueue(name, JobKind.Restart),
+            EnqueueRestart = name => Units.Enqueue(name, JobKind.Restart).Refusal?.Reason,
             PropagateReload = Units.PropagateReload,
             Sockets = () => Units.Sockets,
             StartersOf = Units.StartersOf,

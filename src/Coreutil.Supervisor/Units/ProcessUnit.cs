@@ -58,9 +58,10 @@ public abstract partial class ProcessUnit : SupervisedUnit
 
     public override bool IsWaitingToRestart => _machine.State == ServiceState.AutoRestart;
 
-    public int? MainPid => _main?.Pid;
+    /// <summary>A process that a stop has left behind has no role any more.</summary>
+    public int? MainPid => _machine.IsIdle ? null : _main?.Pid;
 
-    public int? ControlPid => _control?.Pid;
+    public int? ControlPid => _machine.IsIdle ? null : _control?.Pid;
 
     public ProcessExit? MainExit => _machine.MainExit;
 
@@ -134,12 +135,12 @@ public abstract partial class ProcessUnit : SupervisedUnit
 
         _output.Drain(isAll: _group.IsEmpty);
         Runs.End(pid, exit, Moment.At(Now), exit.IsOfExecutor ? _output.TakeFailure() : null);
-        if (role == ProcessRole.Main && pid == MainPid)
+        if (role == ProcessRole.Main && pid == _main?.Pid)
         {
             _main = null;
             Apply(_machine.OnMainExited(exit, Now, View));
         }
-        else if (role == ProcessRole.Control && pid == ControlPid)
+        else if (role == ProcessRole.Control && pid == _control?.Pid)
         {
             _control = null;
             Apply(_machine.OnControlExited(exit, Now, View));
@@ -202,7 +203,8 @@ public abstract partial class ProcessUnit : SupervisedUnit
         Apply(_machine.Start(Now, View));
     }
 
-    protected override void RefuseStart() => Apply(_machine.RefuseStart(Now, View));
+    protected override void RefuseStart() => 
+        Apply(_machine.RefuseStart("Start request repeated too quickly.", ServiceResult.StartLimitHit, Now, View));
 
     /// <summary>The group counts as empty only without a main and a control process: a process that has just started is not in its cgroup yet.</summary>
     private ProcessView View => new(_main is not null, _control is not null, _main is null && _control is null && _group.IsEmpty, _machine.IsIdle ? null : _daemon.Find(_machine.Settings, ControlPid).Pid);
@@ -212,6 +214,14 @@ public abstract partial class ProcessUnit : SupervisedUnit
     private CredentialsPlace Credentials => new(Name, _host.StateDirectory);
 
     private static string Listed(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"{name}="));
+
+    private void RequestRestart()
+    {
+        if (IsWaitingToRestart && _host.EnqueueRestart(Name) is { } reason)
+        {
+            Apply(_machine.RefuseStart($"Failed to schedule restart job: {reason}", ServiceResult.Resources, Now, View));
+        }
+    }
 
     private void LookForPidFile()
     {
@@ -251,7 +261,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
                     Clear(clear.IsRestarting);
                     break;
                 case ServiceAction.RequestRestart:
-                    _host.Post(() => _host.EnqueueRestart(Name));
+                    _host.Post(RequestRestart);
                     break;
                 case ServiceAction.PropagateReload:
                     _host.Post(() => _host.PropagateReload(this));

@@ -36,8 +36,8 @@ public sealed record ServiceHost
 
     public ProcessTable Processes { get; } = new();
 
-    /// <summary>Queues a job that restarts the unit of this name.</summary>
-    public required Action<string> EnqueueRestart { get; init; }
+    /// <summary>Queues a job that restarts the unit of this name. Returns null, or the reason for a refusal.</summary>
+    public required Func<string, string?> EnqueueRestart { get; init; }
 
     /// <summary>Queues the reloads that follow from the reload of a unit.</summary>
     public required Action<SupervisedUnit> PropagateReload { get; init; }

@@ -300,7 +300,7 @@ public sealed class ServiceMachineTests
                 "restart" => Machine.Stop(isRestart: true, _now, View),
                 "reload" => Machine.Reload(monotonic: 100, _now, View),
                 "send" => Machine.OnNotified([.. words[1..].Select(Field)], _ => false, _now, View),
-                "limit" => Machine.RefuseStart(_now, View),
+                "limit" => Machine.RefuseStart("Start request repeated too quickly.", ServiceResult.StartLimitHit, _now, View),
                 "watchdog" => Machine.OnWatchdog(_now, View),
                 "ready" => Notify("READY"),
                 "reloading" => Notify("RELOADING"),

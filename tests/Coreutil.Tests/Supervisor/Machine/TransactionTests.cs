@@ -68,7 +68,7 @@ public sealed class TransactionTests
 
     [Fact]
     public void A_unit_that_requires_and_conflicts_with_the_same_unit_is_refused() => Assert.Equal(
-        "Transaction contains conflicting jobs 'start' and 'stop' for a. Probably contradicting requirement dependencies configured.",
+        "Transaction contains conflicting jobs 'start' and 'stop' for b. Probably contradicting requirement dependencies configured.",
         Start(("a", new() { Requires = ["b"], Conflicts = ["b"] }, false), ("b", new(), true)));
 
     [Fact]
