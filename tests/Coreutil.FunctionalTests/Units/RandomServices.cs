@@ -86,10 +86,12 @@ internal static class RandomServices
         unit.Append(random.Maybe(5, $"TimeoutStartFailureMode={random.Pick("terminate", "abort", "kill")}"));
         unit.Append(random.Maybe(4, $"TimeoutStopFailureMode={random.Pick("terminate", "abort", "kill")}"));
         unit.Append(random.Maybe(8, "TimeoutAbortSec=2"));
-        unit.Append(random.Maybe(6, "RuntimeMaxSec=1"));
+        string runtimeLimit = random.Maybe(6, "RuntimeMaxSec=1");
+        unit.Append(runtimeLimit);
         if (type == "notify")
         {
-            unit.Append(random.Maybe(2, "WatchdogSec=1"));
+            // Two timers that expire together have no order.
+            unit.Append(random.Maybe(2, runtimeLimit.Length > 0 ? "WatchdogSec=3" : "WatchdogSec=1"));
             unit.Append(random.Maybe(4, $"WatchdogSignal={random.Pick("SIGTERM", "SIGUSR1")}"));
             unit.Append(random.Maybe(5, $"NotifyAccess={random.Pick("all", "exec", "main", "none")}"));
         }
