@@ -152,11 +152,12 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
     }
 
     /// <summary>Waits for the next row, and returns the longest time without one since a moment.</summary>
-    public async Task<double> MeasurePauseAsync(double since)
+    /// <param name="faults">Later moments from which the time counts anew.</param>
+    public async Task<double> MeasurePauseAsync(double since, params IEnumerable<double> faults)
     {
         await AwaitRowAsync();
         var all = ReadRows().Select(row => double.Parse(row[0], CultureInfo.InvariantCulture));
-        double[] times = [since, .. all.Where(time => time > since)];
+        double[] times = [since, .. all.Concat(faults).Where(time => time > since).Order()];
         return times.Zip(times.Skip(1), (earlier, later) => later - earlier).Max();
     }
 
