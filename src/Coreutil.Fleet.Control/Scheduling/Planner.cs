@@ -128,7 +128,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
     /// <summary>Brings the board up to date, and notes the machines that this changes.</summary>
     private Board BoardOf(ClusterState state)
     {
-        if (_kept is var (board, before)  && !state.IsSettling&& HasSameOperations(before, state)
+        if (_kept is var (board, before) && !state.IsSettling && HasSameOperations(before, state)
             && !_changedUnits.Any(name => ConcernsAllMachines(name, before, state, board)))
         {
             board.Follow(state, _changedUnits, _unchecked);

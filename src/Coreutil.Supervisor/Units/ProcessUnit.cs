@@ -203,7 +203,7 @@ public abstract partial class ProcessUnit : SupervisedUnit
         Apply(_machine.Start(Now, View));
     }
 
-    protected override void RefuseStart() => 
+    protected override void RefuseStart() =>
         Apply(_machine.RefuseStart("Start request repeated too quickly.", ServiceResult.StartLimitHit, Now, View));
 
     /// <summary>The group counts as empty only without a main and a control process: a process that has just started is not in its cgroup yet.</summary>

@@ -41,7 +41,7 @@ public sealed class PlannedChangeTests
         var (pause, promotions) = (await site.MeasurePauseAsync(begun), await site.ReadTimelineAsync() - timeline);
         Report($"{title}: {promotions} promotion, longest pause {pause:0.0} s, in {Now - begun:0} s");
         Assert.Equal(1, promotions);
-        
+
         // Only its own fleetd announces the next primary, and that may be the killed one. So the limit counts from the latest kill.
         Assert.InRange(await site.MeasurePauseAsync(begun, _kills), 0, 10);
     }
