@@ -74,9 +74,11 @@ public sealed class SupervisorUpgradeTests
     /// <summary>Starts a unit of each kind. One enabled unit is stopped by hand, and must stay so.</summary>
     private static async Task StartUnitdAsync(NspawnHost host)
     {
+        // Release 0.1.0 confirms no notification. Without --no-block, systemd-notify would wait for that as long as the watchdog does.
         await host.ShellAsync("""
             mkdir /root/units && cd /root/units
-            echo 'systemd-notify --ready; while sleep 0.25; do systemd-notify WATCHDOG=1; echo >>/root/pings; done' >/root/watched
+            notify='systemd-notify --no-block'
+            echo "$notify --ready; while sleep 0.25; do $notify WATCHDOG=1; echo >>/root/pings; done" >/root/watched
             printf '[Service]\nType=notify\nNotifyAccess=all\nWatchdogSec=5\nExecStart=/bin/sh /root/watched\n' >watched.service
             printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c "echo ran >>/root/runs"\n' >once.service
             printf '[Service]\nExecStart=/bin/sleep 10000\n' | tee nightly.service port.service >stopped.service
@@ -87,5 +89,6 @@ public sealed class SupervisorUpgradeTests
         await host.StartInsideAsync("coreutil unitd --unit-path /root/units >/root/unitd.log 2>&1 & echo $! >/root/guard.pid");
         await host.UntilAsync($"{Unitctl} enable once stopped");
         await host.ShellAsync($"{Unitctl} start watched once nightly.timer port.socket");
+        await host.UntilAsync("test -s /root/pings");
     }
 }
