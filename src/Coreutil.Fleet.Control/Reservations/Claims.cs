@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Go;
 using Coreutil.Fleet.Admission.DataRules;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Admission.Rules;
@@ -40,6 +41,7 @@ internal static class Claims
         bool hasHistory = secrets.Length == 0 || proposal.Changed.Count > 0;
         List<Claim> claims = hasHistory ? [new(app is null ? "history without --app" : Application(app))] : [];
         claims.AddRange(secrets.Select(one => Secret(one.Name, isChanged: one != before.CurrentSecret(one.Name))));
+        List<Job> changed = [];
         var after = proposal.UnitsAfter;
         foreach (string name in proposal.Changed.Select(job => job.Name).Concat(proposal.Removed))
         {
@@ -49,13 +51,14 @@ internal static class Claims
             {
                 claims.Add(Unit(name, isChanged ? Reservation.Exclusive : Reservation.Shared));
                 claims.AddRange([.. NeedsOf(job, after), .. SecretsOf(job, before)]);
-                claims.AddRange(isChanged ? [.. AddressesOf(job), .. DataOf(job, Reservation.Exclusive), .. RivalsOf(job, before)] : []);
+                claims.AddRange(isChanged ? [.. AddressesOf(job), .. DataOf(job, Reservation.Exclusive)] : []);
+                changed.AddRange(isChanged ? [job] : []);
             }
 
             claims.AddRange(isChanged ? MachinesOf(old, next, before) : []);
         }
 
-        return Reservation.Of([.. claims, _cluster]);
+        return Reservation.Of([.. claims, .. RivalsOf(changed, before), _cluster]);
     }
 
     /// <summary>For <c>start</c>, <c>scale</c> and their like. Units of fleet 1.0 claim nothing, so they cost no further write.</summary>
@@ -138,13 +141,15 @@ internal static class Claims
         static IEnumerable<string> TiesOf(Job one) => Dependency.UnitsOf(one, DependencyKinds.Tie);
     }
 
-    /// <summary>The units that the job can displace.</summary>
-    private static IEnumerable<Claim> RivalsOf(Job job, RegistrySnapshot snapshot)
+    /// <summary>The units that the jobs can displace. Each pattern is tried once, because thousands of instances may share it.</summary>
+    private static IEnumerable<Claim> RivalsOf(List<Job> jobs, RegistrySnapshot snapshot)
     {
-        var others = job.Requirements is { Conflicts.IsEmpty: true, Replaces.IsEmpty: true } ? [] : snapshot.Jobs.Values;
-        return others.Where(other => other.Service != job.Service)
-            .Where(other => Placement.IsConflict(job, other) || Placement.IsReplacedBy(other, job))
-            .Select(other => Unit(other.Name, Reservation.Exclusive));
+        var displacing = jobs.FindAll(job => job.Requirements is not { Conflicts.IsEmpty: true, Replaces.IsEmpty: true });
+        string[] patterns = [.. displacing.SelectMany(job => job.Requirements.Conflicts.Concat(job.Requirements.Replaces)).Distinct()];
+        var named = snapshot.Jobs.Keys.Where(name => patterns.Any(pattern => GoPath.IsMatch(pattern, name)));
+        var byPattern = from other in snapshot.Jobs.Values from pattern in other.Requirements.Conflicts group other.Name by pattern;
+        var naming = byPattern.Where(names => displacing.Exists(job => GoPath.IsMatch(names.Key, job.Name))).SelectMany(names => names);
+        return named.Concat(naming).Select(name => Unit(name, Reservation.Exclusive));
     }
 
     /// <summary>Each directory above a claimed one is shared, so that a claim on that directory conflicts.</summary>
