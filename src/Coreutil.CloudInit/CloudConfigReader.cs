@@ -26,7 +26,7 @@ internal static class CloudConfigReader
             findings.Add(new(fault.Place.Line, fault.Place.Column, IsError: true, fault.Message));
         }
 
-        if (roots.Skip(1).FirstOrDefault(root => !Section.IsNothing(root)) is { } second)
+        if (roots.Skip(1).FirstOrDefault(root => !root.IsNull) is { } second)
         {
             string markers = NameMarkers(text, roots[0].Place.Line, second.Place.Line);
             string message = $"a second document begins here, and only the first is applied: remove {markers} above";

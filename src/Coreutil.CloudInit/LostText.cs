@@ -33,7 +33,7 @@ internal static partial class LostText
     public static void WarnOfTag(Section section, YamlNode value)
     {
         // Programs that write YAML put a lone ! before some texts.
-        if (value is YamlNode.Scalar { Tag: { } tag } scalar && tag.StartsWith('!') && (tag.Length > 1 || Section.IsNothing(scalar)))
+        if (value is YamlNode.Scalar { Tag: { } tag } scalar && tag.StartsWith('!') && (tag.Length > 1 || scalar.IsNull))
         {
             section.Warn(value.Place, "YAML takes a word that begins with ! for a tag, and drops it: put the whole text in quotes");
         }

@@ -32,14 +32,11 @@ internal sealed class Section
     public static T ReadRoot<T>(YamlNode root, HashSet<Finding> findings, SizeBudget budget, Func<Section, T> read)
     {
         var outer = new Section(root.Place, findings, budget);
-        var maps = outer.OfKind<YamlNode.Mapping>(IsNothing(root) ? [] : [root], "cloud-config", "keys with values");
+        var maps = outer.OfKind<YamlNode.Mapping>(root.IsNull ? [] : [root], "cloud-config", "keys with values");
         return outer.Open(maps).ReadWith(read);
     }
 
     public static bool IsBinary(YamlNode.Scalar scalar) => scalar.Tag == BinaryTag;
-
-    public static bool IsNothing(YamlNode node) =>
-        node is YamlNode.Scalar { IsPlain: true, Value: "" or "~" or "null" or "Null" or "NULL" };
 
     /// <summary>Returns null for a text that is no truth value of YAML 1.1.</summary>
     public static bool? ParseTruth(string text) => text.ToLowerInvariant() switch
@@ -108,7 +105,7 @@ internal sealed class Section
         var texts = new List<string>();
         var items = OfKind<YamlNode.Scalar>(Items(name), name, "a text");
         items.ForEach(item => LostText.WarnOfTag(this, item));
-        foreach (var item in items.Where(item => item.Value.Length > 0 && !IsNothing(item)))
+        foreach (var item in items.Where(item => item.Value.Length > 0 && !item.IsNull))
         {
             Budget.AddValue(item.Value, item.Place.Line);
             texts.Add(Decode(item));
@@ -235,7 +232,7 @@ internal sealed class Section
         }
 
         _keys[name] = (key.Place, place, key.Values);
-        if (IsNothing(value))
+        if (value.IsNull)
         {
             key.Values.Clear();
         }
@@ -269,7 +266,7 @@ internal sealed class Section
     {
         YamlNode.Sequence => "the lists are joined",
         YamlNode.Mapping => "the sections are joined",
-        _ => IsNothing(value) ? "this empty one clears it" : "only this value counts",
+        _ => value.IsNull ? "this empty one clears it" : "only this value counts",
     };
 
     private List<YamlNode> Values(string name)

@@ -10,6 +10,8 @@ public abstract class YamlNode
 
     public YamlPlace Place { get; }
 
+    public bool IsNull => this is Scalar { IsPlain: true, Value: "" or "~" or "null" or "Null" or "NULL" };
+
     /// <summary>The items of a sequence, or the keys and values of a mapping in turn.</summary>
     internal virtual YamlNode[] Children => [];
 

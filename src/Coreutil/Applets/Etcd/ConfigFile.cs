@@ -28,7 +28,7 @@ internal sealed class ConfigFile(string path, Action<string> warn)
             ReadSection(root, section: "");
         }
 
-        foreach (var later in documents.Roots.Skip(1).Where(root => !IsEmpty(root)))
+        foreach (var later in documents.Roots.Skip(1).Where(root => !root.IsNull))
         {
             warn($"{PlaceOf(later)}: only the first document is read: remove the line --- before this one");
         }
@@ -56,7 +56,7 @@ internal sealed class ConfigFile(string path, Action<string> warn)
 
     private void ReadSection(YamlNode node, string section)
     {
-        if (IsEmpty(node))
+        if (node.IsNull)
         {
             return;
         }
@@ -89,7 +89,7 @@ internal sealed class ConfigFile(string path, Action<string> warn)
         {
             Set(flag, value);
         }
-        else if (!IsEmpty(value))
+        else if (!value.IsNull)
         {
             warn($"{PlaceOf(key)}: the setting {GoQuote.Quote(name)} is unknown and has no effect: check its spelling and indentation");
         }
@@ -109,7 +109,7 @@ internal sealed class ConfigFile(string path, Action<string> warn)
 
     private void Set(EtcdFlag flag, YamlNode value)
     {
-        string text = AsFlagValue(flag.Kind, string.Join(',', ItemsOf(value).Where(item => !IsEmpty(item)).Select(TextOf)).TrimEnd('\n'));
+        string text = AsFlagValue(flag.Kind, string.Join(',', ItemsOf(value).Where(item => !item.IsNull).Select(TextOf)).TrimEnd('\n'));
         if (text.Length == 0)
         {
             _values.Remove(flag.Name);
@@ -140,8 +140,6 @@ internal sealed class ConfigFile(string path, Action<string> warn)
             : null;
 
     private static IEnumerable<YamlNode> ItemsOf(YamlNode node) => node is YamlNode.Sequence list ? list.Items : [node];
-
-    private static bool IsEmpty(YamlNode node) => node is YamlNode.Scalar { IsPlain: true, Value: "" or "~" or "null" or "Null" or "NULL" };
 
     private string TextOf(YamlNode node) => (node as YamlNode.Scalar)?.Value
         ?? throw new FormatException($"{PlaceOf(node)}: a single value belongs here: check the indentation, or add quotes");
