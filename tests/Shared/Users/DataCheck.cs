@@ -40,16 +40,19 @@ internal sealed class DataCheck
 
     public IEnumerable<string> Judge(Step step)
     {
-        foreach (var part in step.Parts)
-        {
-            Read(part.Output, step.After);
-            NoteOrder(part);
-        }
+        var afterSecondChoice = FindStartAfterSecondChoice(step);
+        Array.ForEach(step.Parts, part => Read(part.Output, step.After));
+        Array.ForEach(afterSecondChoice is null ? step.Parts : step.Parts[..1], NoteOrder);
 
         _loaded.UnionWith(step.Before.Units.Where(unit => !unit.IsLaunched).Select(unit => (unit.Name, unit.Machine)));
         _owned.UnionWith(step.After.Units.Where(unit => unit.Owner is not null).Select(unit => unit.Name));
         foreach (var start in step.Started.Where(start => start.Data.Length > 0 && !_split.Contains(start.Data)))
         {
+            if (start == afterSecondChoice)
+            {
+                NoteOrder(step);
+            }
+
             if ((FindSecondWriter(start, step.After) ?? FindOtherName(start, step) ?? FindLoss(start, step)) is { } fault)
             {
                 yield return fault;
@@ -66,6 +69,17 @@ internal sealed class DataCheck
         // A warning about a running unit says nothing of its next start.
         _warned.ExceptWith(step.Started.Concat(step.After.Running).Select(start => start.Unit));
     }
+
+    /// <summary>If both users choose data for one unit, and it starts for each of them, only its last start follows the second.</summary>
+    private static ProgramStart? FindStartAfterSecondChoice(Step step)
+    {
+        bool areBothChoosing = step.Other is { Order: var first } && IsChoice(first) && IsChoice(step.Order)
+            && first.Units.SequenceEqual(step.Order.Units);
+        var starts = Array.FindAll(step.Started, start => step.Order.Units.Contains(start.Unit));
+        return areBothChoosing && starts.Length > 1 ? starts[^1] : null;
+    }
+
+    private static bool IsChoice(Order order) => order.Verb is "data use" or "data forget" or "data restore";
 
     /// <summary>A job needs a warning to run where its database never was. What it writes there is no copy of that database.</summary>
     private static bool IsStrayJob(ProgramStart start, Sight sight)
@@ -118,7 +132,7 @@ internal sealed class DataCheck
         // A choice holds from its confirmation on, also if the wait for the unit then fails.
         bool isRestored = step.Order.Verb == "data restore" && step.Started.Length > 0;
         bool isRecorded = step.Exit == 0 || step.Output.Has("No file was deleted.") || isRestored;
-        if (step.Order.Verb is not ("data use" or "data forget" or "data restore") || !isRecorded)
+        if (!IsChoice(step.Order) || !isRecorded)
         {
             return;
         }
