@@ -131,8 +131,8 @@ public static class Readiness
     }
 
     /// <summary>
-    /// True if the agent holds the unit back until a user starts a unit that it needs. The desired states alone do not show this, because
-    /// a unit that is only loaded is also started by the unit that needs it.
+    /// True if the agent holds the unit back until a user loads the service that it triggers, or starts a unit that it needs. The desired
+    /// states alone do not show the latter, because a unit that is only loaded is also started by the unit that needs it.
     /// </summary>
     public static bool WaitsForStoppedUnit(ClusterState state, Job job, string? machineId)
     {
@@ -140,6 +140,11 @@ public static class Readiness
         if (job.Application.IsJob || state.StateOf(job, machineId) is not { } published)
         {
             return false;
+        }
+
+        if (Ties.ServiceOf(job, state.Jobs) is { TargetState: TargetState.Inactive })
+        {
+            return true;
         }
 
         // A fleetd of revision 1 does not publish that a unit waits.

@@ -95,18 +95,20 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     public bool CanSpareIngress(string machineId) => snapshot.Drains.ContainsKey(machineId) && snapshot.Machines.Values
         .Any(other => other is { Ingress.Error: null, LeavesWith: null } && !snapshot.Drains.ContainsKey(other.Id));
 
-    /// <summary>A stopped service gives way to its successor in the application, which may fail to prune it.</summary>
-    private static string FindOwner(Job[] claimants)
+    /// <summary>A service that is stopped or down gives way to its successor in the application, which may fail to prune it.</summary>
+    private string FindOwner(Job[] claimants)
     {
         var oldest = claimants.MinBy(job => job.CreatedIndex)!;
         var awake = claimants.Where(job => job.App is not null && job.App == oldest.App && !job.IsStopped);
-        return (awake.MinBy(job => job.CreatedIndex) ?? oldest).Service;
+        var byAge = awake.OrderBy(job => job.CreatedIndex).ToList();
+        var serving = byAge.Find(job => FindServing([job]).Any(one => MayLive(one.State.MachineId)));
+        return (serving ?? byAge.FirstOrDefault() ?? oldest).Service;
     }
 
     private static bool IsAddress(string? endpoint) =>
         Uri.TryCreate($"tcp://{endpoint}", UriKind.Absolute, out var url) && url is { Port: > 0, PathAndQuery: "/", Fragment: "" };
 
-    private static IEnumerable<RoutedService> FindOwners(IEnumerable<Job> jobs, Func<Job, ImmutableArray<Route>> routesOf) =>
+    private IEnumerable<RoutedService> FindOwners(IEnumerable<Job> jobs, Func<Job, ImmutableArray<Route>> routesOf) =>
         from job in jobs
         from route in routesOf(job)
         group (Job: job, Route: route) by route.Address into claims

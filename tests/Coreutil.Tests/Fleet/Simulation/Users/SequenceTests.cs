@@ -226,6 +226,38 @@ public sealed class SequenceTests : IDisposable
         Assert.True(_fleet.Registry.Jobs.ContainsKey("shop-web.service"));
     }
 
+    [Fact]
+    public void A_service_on_a_lost_machine_lends_its_route_to_its_successor_until_it_is_healthy_again()
+    {
+        const string route = "Port=auto\nRoute=http://shop.test";
+        Type(Deploy(("db", Database()), ("web", Text("web", $"{route}\nMachineOf=db.service"))));
+        _fleet.Do(() => _fleet.Machines[0].LosePower());
+        _fleet.Pass(60);
+
+        _fleet.Expect(1, Deploy(("db", Database()), ("api", Text("api", $"{route}\nMachineID=m2")))).Says("does not answer");
+        Assert.Equal(["shop-api.service/m2"], _fleet.Behind("shop.test"));
+
+        _fleet.Do(() => _fleet.Machines[0].Start());
+        _fleet.Pass(60);
+        Assert.Equal(["shop-web.service/m1"], _fleet.Behind("shop.test"));
+    }
+
+    [Theory]
+    [InlineData("report.timer", "[Timer]\nOnCalendar=2099-01-01\n", true)]
+    [InlineData("report.timer", "[Timer]\nOnCalendar=2099-01-01\n", false)]
+    [InlineData("report.socket", "[Socket]\nListenStream=/run/report\n", true)]
+    public void A_trigger_returns_although_its_service_is_unloaded_and_starts_with_it(string name, string text, bool isRollback)
+    {
+        Type(Deploy(("report", Text("report")), (name, text)), "unload shop-report");
+        Type(Deploy(("report", Text("daemon"))));
+
+        Type(isRollback ? "rollback --app shop" : Deploy(("report", Text("report")), (name, text)));
+        Assert.Equal(TargetState.Inactive, _fleet.Registry.Jobs["shop-report.service"].TargetState);
+
+        Type("load shop-report");
+        _fleet.Until(() => Readiness.IsHealthy(ClusterState.Of(_fleet.Registry), _fleet.Registry.Jobs[$"shop-{name}"]));
+    }
+
     [Theory]
     [InlineData("db@", "db@1")]
     [InlineData("pg", "pg")]
