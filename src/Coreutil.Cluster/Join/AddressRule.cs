@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Core.Net;
 using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Join;
@@ -11,8 +12,8 @@ internal static class AddressRule
     /// <param name="running">The other machines that run at the wanted address, with any port.</param>
     public static string? Refuse(Host wanted, IPAddress caller, Host[] running)
     {
-        var address = Plain(IPAddress.Parse(wanted.Address));
-        bool isOnThisHost = IPAddress.IsLoopback(Plain(caller));
+        var address = IPAddress.Parse(wanted.Address).Unmap();
+        bool isOnThisHost = IPAddress.IsLoopback(caller.Unmap());
         bool leadsToEveryHost = IPAddress.IsLoopback(address) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
         if (leadsToEveryHost && !isOnThisHost)
         {
@@ -20,7 +21,7 @@ internal static class AddressRule
         }
 
         // Nodes with different ports may share a host.
-        bool mayShare = isOnThisHost || Plain(caller).Equals(address);
+        bool mayShare = isOnThisHost || caller.Unmap().Equals(address);
         return running.FirstOrDefault(other => other.Port == wanted.Port || !mayShare) is { } owner
             ? $"{address} is the address of the running machine {owner.Id}: name another one with --address, or remove that machine"
             : null;
@@ -29,11 +30,11 @@ internal static class AddressRule
     /// <exception cref="JoinException">The machine may not take the address.</exception>
     public static async Task CheckAsync(Host wanted, IPAddress caller, Roster roster, RosterStore store, CancellationToken cancel)
     {
-        var address = Plain(IPAddress.Parse(wanted.Address));
+        var address = IPAddress.Parse(wanted.Address).Unmap();
         var running = new List<Host>();
         foreach (var other in roster.Hosts.Values.Where(other => other.Id != wanted.Id && !other.IsRemoved))
         {
-            if (Plain(IPAddress.Parse(other.Address)).Equals(address) && await store.IsAtItsAddressAsync(other.Id, cancel))
+            if (IPAddress.Parse(other.Address).Unmap().Equals(address) && await store.IsAtItsAddressAsync(other.Id, cancel))
             {
                 running.Add(other);
             }
@@ -44,6 +45,4 @@ internal static class AddressRule
             throw new JoinException(refusal);
         }
     }
-
-    private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 }

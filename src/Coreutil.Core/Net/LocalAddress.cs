@@ -12,6 +12,8 @@ public static class LocalAddress
     private const string DocumentationAddress = "192.0.2.1";
     private const string DocumentationAddressV6 = "2001:db8::1";
 
+    public static IPAddress Unmap(this IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+
     /// <summary>Returns the IPv4 address of the default route, or else another one of this machine. Without a network, it is 127.0.0.1.</summary>
     public static IPAddress Main() => All().FirstOrDefault(address => address.AddressFamily == AddressFamily.InterNetwork) ?? IPAddress.Loopback;
 
@@ -59,8 +61,7 @@ public static class LocalAddress
         {
             using var socket = new Socket(SocketType.Dgram, ProtocolType.Udp);
             socket.Connect(host, port);
-            var address = ((IPEndPoint)socket.LocalEndPoint!).Address;
-            return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+            return ((IPEndPoint)socket.LocalEndPoint!).Address.Unmap();
         }
         catch (SocketException)
         {

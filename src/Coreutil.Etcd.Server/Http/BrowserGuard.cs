@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Net;
+using Coreutil.Core.Net;
 using Coreutil.Etcd.Server.Settings;
 using Microsoft.AspNetCore.Http;
 
@@ -62,8 +63,7 @@ internal sealed class BrowserGuard
     private static bool IsBrowser(HttpRequest request) =>
         request.Headers.UserAgent.ToString().Contains("Mozilla/", StringComparison.Ordinal) || request.Headers.Origin.Count > 0;
 
-    private static bool IsLoopback(IPAddress? address) =>
-        address is not null && IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+    private static bool IsLoopback(IPAddress? address) => address is not null && IPAddress.IsLoopback(address.Unmap());
 
     private bool IsKnown(string host) =>
         host.Length == 0 || _hosts.Contains(host) || _hosts.Contains(Any) || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase) || IPAddress.TryParse(host, out _);

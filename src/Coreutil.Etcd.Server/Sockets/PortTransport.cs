@@ -44,9 +44,7 @@ internal sealed partial class PortTransport(
 
     /// <summary>A port for both address families reports an IPv4 address in the form of IPv6. Checks and logs get the usual form.</summary>
     private static EndPoint? Unmapped(EndPoint? endpoint) =>
-        endpoint is IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped
-            ? new IPEndPoint(mapped.Address.MapToIPv4(), mapped.Port)
-            : endpoint;
+        endpoint is IPEndPoint ip ? new IPEndPoint(ip.Address.Unmap(), ip.Port) : endpoint;
 
     /// <summary>Null when the port is closed.</summary>
     private async ValueTask<ConnectionContext?> AcceptAsync(Socket port, bool isInherited, CancellationToken cancel)

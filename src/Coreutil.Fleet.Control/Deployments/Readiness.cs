@@ -142,16 +142,12 @@ public static class Readiness
             return false;
         }
 
-        if (Ties.ServiceOf(job, state.Jobs) is { TargetState: TargetState.Inactive })
-        {
-            return true;
-        }
-
         // A fleetd of revision 1 does not publish that a unit waits.
         bool isOld = state.Machines.GetValueOrDefault(published.MachineId)?.Revision == 1;
         bool isWaiting = published.IsWaiting || (isOld && published.State.Activity == Activity.Inactive);
-        return isWaiting && Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? [])
+        bool lacksNeed = isWaiting && Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? [])
             .Any(name => state.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Launched });
+        return lacksNeed || Ties.ServiceOf(job, state.Jobs) is { TargetState: TargetState.Inactive };
     }
 
     /// <summary>Returns a trouble that makes further waiting useless, or null.</summary>

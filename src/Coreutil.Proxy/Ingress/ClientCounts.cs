@@ -14,8 +14,6 @@ internal sealed class ClientCounts(IngressLimits limits)
 
     public long Refused { get; private set; }
 
-    public static IPAddress Unmap(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-
     public bool TryEnter(IPAddress address, bool isTrusted)
     {
         var client = ClientOf(address);

@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Core.Net;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Proxy.Ingress;
@@ -55,7 +56,7 @@ internal static class ForwardedHeaders
         string[] hops = headers.GetCommaSeparatedValues(For);
         for (int hop = hops.Length - 1; hop >= 0 && index.Trusts(peer) && IPEndPoint.TryParse(hops[hop], out var earlier); hop--)
         {
-            peer = ClientCounts.Unmap(earlier.Address);
+            peer = earlier.Address.Unmap();
         }
 
         return peer;

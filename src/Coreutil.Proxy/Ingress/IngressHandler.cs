@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Coreutil.Core.Go;
+using Coreutil.Core.Net;
 using Coreutil.Proxy.Backends;
 using Coreutil.Proxy.Control;
 using Coreutil.Proxy.Sites;
@@ -36,7 +37,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         var address = new HostString(request.Headers.Host.ToString());
         string host = address.Host.TrimEnd('.');
         var route = index.Find(host, PathOf(http));
-        var (client, isSecure) = ForwardedHeaders.Apply(request, ClientCounts.Unmap(http.Connection.RemoteIpAddress!), index);
+        var (client, isSecure) = ForwardedHeaders.Apply(request, http.Connection.RemoteIpAddress!.Unmap(), index);
         if (route is not { Rule.GetsChallenges: true } && FindKeyAuthorization(request, index) is { } authorization)
         {
             await WriteAsync(http, StatusCodes.Status200OK, authorization);

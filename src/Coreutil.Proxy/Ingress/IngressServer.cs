@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Http;
 using Coreutil.Proxy.Backends;
@@ -29,7 +30,8 @@ internal sealed class IngressServer(
     private readonly TaskCompletionSource _firstTable = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Forwarder _forwarder = new(limits.SilenceTimeout);
     private readonly ClientCounts _clients = new(limits);
-    private readonly Lazy<SslStreamCertificateContext> _selfSigned = new(() => HostCertificate.CreateSelfSigned(time.GetUtcNow()));
+    private readonly Lazy<SslStreamCertificateContext> _selfSigned =
+        new(() => HostCertificate.CreateSelfSigned(time.GetUtcNow()), LazyThreadSafetyMode.PublicationOnly);
     private volatile RouteIndex? _index;
     private HttpServer? _server;
     private long _closedAt;
@@ -192,6 +194,5 @@ internal sealed class IngressServer(
         }
     }
 
-    private static IPAddress AddressOf(ConnectionContext connection) =>
-        ClientCounts.Unmap(((IPEndPoint)connection.RemoteEndPoint!).Address);
+    private static IPAddress AddressOf(ConnectionContext connection) => ((IPEndPoint)connection.RemoteEndPoint!).Address.Unmap();
 }

@@ -14,7 +14,7 @@ internal sealed class RouteIndex
     private readonly Dictionary<string, ServedRoute[]> _guarded;
     private readonly IPNetwork[] _trusted;
 
-    // By their PEM. A certificate is read at its first use, and keeps its TLS sessions across tables.
+    // By their PEM. A certificate is read at its first use, again after a failure, and keeps its TLS sessions across tables.
     private readonly Dictionary<string, Lazy<SslStreamCertificateContext>> _loaded;
     private readonly Dictionary<string, Lazy<SslStreamCertificateContext>> _certificates;
 
@@ -94,5 +94,6 @@ internal sealed class RouteIndex
         return label == 0 ? default : byHost.GetValueOrDefault($"*{host[label..]}");
     }
 
-    private static Lazy<SslStreamCertificateContext> LoadLater(string pem) => new(() => HostCertificate.Load(pem));
+    private static Lazy<SslStreamCertificateContext> LoadLater(string pem) =>
+        new(() => HostCertificate.Load(pem), LazyThreadSafetyMode.PublicationOnly);
 }

@@ -6,7 +6,7 @@ namespace Coreutil.Supervisor.Exec;
 /// The limit of open files (RLIMIT_NOFILE). A host usually gives 1,024 of them, and many more on request. unitd needs two for each unit that runs. Its services
 /// get the limit that unitd had at first, because programs that use select(2) cannot handle more.
 /// </summary>
-internal static unsafe class OpenFiles
+public static unsafe class OpenFiles
 {
     public const int Resource = 7;
 
@@ -23,8 +23,7 @@ internal static unsafe class OpenFiles
 
     public static void Set(ResourceLimit limit)
     {
-        ulong* values = stackalloc ulong[2];
-        (values[0], values[1]) = (limit.Soft, limit.Hard);
+        ulong* values = stackalloc[] { limit.Soft, limit.Hard };
         _ = LibC.SetLimit(Resource, values);
     }
 }

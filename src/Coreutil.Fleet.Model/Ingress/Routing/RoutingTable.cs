@@ -96,13 +96,11 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
         .Any(other => other is { Ingress.Error: null, LeavesWith: null } && !snapshot.Drains.ContainsKey(other.Id));
 
     /// <summary>A service that is stopped or down gives way to its successor in the application, which may fail to prune it.</summary>
-    private string FindOwner(Job[] claimants)
+    private string FindOwner(List<Job> oldestFirst)
     {
-        var oldest = claimants.MinBy(job => job.CreatedIndex)!;
-        var awake = claimants.Where(job => job.App is not null && job.App == oldest.App && !job.IsStopped);
-        var byAge = awake.OrderBy(job => job.CreatedIndex).ToList();
-        var serving = byAge.Find(job => FindServing([job]).Any(one => MayLive(one.State.MachineId)));
-        return (serving ?? byAge.FirstOrDefault() ?? oldest).Service;
+        var awake = oldestFirst.FindAll(job => job.App is not null && job.App == oldestFirst[0].App && !job.IsStopped);
+        var serving = awake.Find(job => FindServing([job]).Any(one => MayLive(one.State.MachineId)));
+        return (serving ?? awake.FirstOrDefault() ?? oldestFirst[0]).Service;
     }
 
     private static bool IsAddress(string? endpoint) =>
@@ -112,7 +110,7 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
         from job in jobs
         from route in routesOf(job)
         group (Job: job, Route: route) by route.Address into claims
-        let owner = FindOwner([.. claims.Select(claim => claim.Job)])
+        let owner = FindOwner([.. claims.Select(claim => claim.Job).OrderBy(job => job.CreatedIndex)])
         let own = claims.Where(claim => claim.Job.Service == owner).ToList()
         select new RoutedService(
             own.MaxBy(claim => claim.Route.IsSecure).Route,

@@ -34,8 +34,7 @@ internal static class CallerName
             return $"cert:{ForeignName.Clean(subject)}";
         }
 
-        var address = http.Connection.RemoteIpAddress;
-        return (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "unknown";
+        return http.Connection.RemoteIpAddress?.Unmap().ToString() ?? "unknown";
     }
 
     /// <summary>

@@ -6,6 +6,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tls;
 using Coreutil.Proxy;
+using Coreutil.Supervisor.Exec;
 
 namespace Coreutil.Applets.Proxy;
 
@@ -42,6 +43,7 @@ internal static class ProxyApplet
             var options = new ProxyOptions(parsed.GetRequiredValue(name), parsed.GetRequiredValue(control))
             {
                 Ingress = parsed.GetValue(ports) is [var http, var https] ? (new(everywhere, http), new(everywhere, https)) : null,
+                Limits = new() { Descriptors = (long)OpenFiles.Raise().Hard },
                 OnOpened = LeaveRoot,
             };
             return RunAsync(context, options, cancel);
