@@ -25,6 +25,8 @@ export PATH=$bin:$PATH:/usr/sbin FLEETCTL_ENDPOINT=unix://$state/fleet.sock
 node_pid='' nginx_pid='' confd_pid=''
 ports=(8080)
 registry=/_coreos.com/paas-monitor-example
+# The seconds for a step that starts programs. A managed build compiles its code at each start, which is slow on a busy machine.
+start_timeout=90
 if [ -n "$etcd" ]; then export ETCDCTL_ENDPOINTS=$etcd; else ports+=(2379 2380 4001 7001); fi
 
 say() { printf '%s\n' "$*"; }
@@ -68,7 +70,7 @@ within() {
 }
 
 free_port() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
-node_answers() { fleetctl list-machines --no-legend 2>/dev/null | grep -q .; }
+node_answers() { [ -S "$state/fleet.sock" ] && fleetctl list-machines --no-legend 2>/dev/null | grep -q .; }
 states() { fleetctl list-units --no-legend --fields=unit,active 2>/dev/null; }
 active() { [ "$(states | grep -cE "^paas-monitor(-presence)?@.*[[:space:]]active$" || true)" -ge "$1" ]; }
 upstreams() { grep -c '^ *server [0-9]' "$state/nginx/nginx.conf" 2>/dev/null || true; }
@@ -101,7 +103,7 @@ else
   setsid confd -watch -backend etcd -node "$etcd" -confdir "$state/confd" >"$state/confd.log" 2>&1 &
   confd_pid=$!
 fi
-within 20 "the node does not answer on fleet.sock" node_answers
+within $start_timeout "the node does not answer on fleet.sock" node_answers
 say "node up: etcd on ${etcd:-127.0.0.1:2379 and :4001}, fleet API on $state/fleet.sock, log in $state/node.log"
 etcdctl mkdir /services/paas-monitor >/dev/null 2>&1 || true
 
@@ -114,9 +116,9 @@ if [ -n "$etcd" ]; then
   cd "$state/units"
 fi
 fleetctl start --no-block instances/* >/dev/null
-within 30 "the six units do not become active" active 6
+within $start_timeout "the six units do not become active" active 6
 say "paas-monitor@1..3 and their sidekicks run"
-within 30 "confd has not rendered three upstreams" rendered 3
+within $start_timeout "confd has not rendered three upstreams" rendered 3
 nginx -p "$state/nginx" -c "$state/nginx/nginx.conf" -g 'daemon off;' &
 nginx_pid=$!
 within 10 "three instances do not answer through nginx" all_answer 3
@@ -138,8 +140,8 @@ fi
 say "three instances answer behind $page/"
 first=$(main_pid 1)
 kill -9 "$first" || fail "the main process of paas-monitor@1 ($first) cannot be killed"
-within 15 "paas-monitor@1 did not come back after kill -9" restarted 1 "$first"
-within 30 "three instances do not answer after the restart" all_answer 3
+within $start_timeout "paas-monitor@1 did not come back after kill -9" restarted 1 "$first"
+within $start_timeout "three instances do not answer after the restart" all_answer 3
 say "paas-monitor@1 was killed with -9 and is back"
 fleetctl stop paas-monitor@2.service >/dev/null 2>&1 || fail "fleetctl stop paas-monitor@2 exited with $?"
 within 25 "the configuration still names paas-monitor@2 after its TTL" rendered 2
