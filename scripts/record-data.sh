@@ -179,5 +179,7 @@ record_node
 "$scripts/record-host.sh" setup
 "$scripts/record-host.sh" application
 "$scripts/record-host.sh" repository
-find . \( -type s -o -type p -o -name unitd.log \) -delete
+"$scripts/record-host.sh" preview
+# docker-attach is a program, which fleetd writes again.
+find . \( -type s -o -type p -o -name unitd.log -o -name docker-attach \) -delete
 tar --sort=name --numeric-owner -czf "$archive" -- *

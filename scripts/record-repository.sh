@@ -57,6 +57,8 @@ save_answers() {
   mkdir /mnt/answers
   fleetctl data list -o json >/mnt/answers/copies
   fleetctl data list --snapshots -o json >/mnt/answers/snapshots
+  # Only the API shows all tags of a snapshot.
+  curl -fsS --unix-socket /run/fleet.sock http://localhost/fleet/v1/x-data/backups | grep '"dataId"' >/mnt/answers/backups
   # The exit code 1 says that there are alerts.
   fleetctl alerts -o json >/mnt/answers/alerts || grep RouteIsDown /mnt/answers/alerts
 }
