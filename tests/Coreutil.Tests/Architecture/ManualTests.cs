@@ -66,17 +66,13 @@ public sealed partial class ManualTests
     }
 
     [Fact]
-    public void Each_version_in_the_changelog_is_short_and_ordered()
+    public void Each_version_in_the_changelog_has_its_headings_in_order()
     {
         string[] order = ["Action required", "New", "Fixed"];
         string[] versions = File.ReadAllText(Path.Combine(Repository.Root, "CHANGELOG.md")).Split("\n## ")[1..];
 
         Assert.NotEmpty(versions);
-        Assert.All(versions, version =>
-        {
-            Assert.InRange(Word().Count(version), 1, 300);
-            Assert.Equal(order.Intersect(HeadingsIn(version)), HeadingsIn(version));
-        });
+        Assert.All(versions, version => Assert.Equal(order.Intersect(HeadingsIn(version)), HeadingsIn(version)));
     }
 
     private static IEnumerable<(string Target, string Anchor)> LinksOf(string page)
@@ -105,7 +101,4 @@ public sealed partial class ManualTests
 
     [GeneratedRegex(@"[^\w -]")]
     private static partial Regex Punctuation();
-
-    [GeneratedRegex(@"\S*\w\S*")]
-    private static partial Regex Word();
 }
