@@ -50,6 +50,80 @@ public sealed class FailedVisitTests
         Assert.Empty(_toldEnds);
     }
 
+    [Theory]
+    [InlineData(12, 22, 120)]
+    [InlineData(2, 22, 120)]
+    [InlineData(10, 20, 120)]
+    [InlineData(25, 35, 120)]
+    [InlineData(1000, 60, 180)]
+    [InlineData(50, 280, 600)]
+    public void Clients_that_retry_together_raise_one_alert(int clients, int period, int longestDelay)
+    {
+        Assert.All([new("a", false, 0, 0, clients), new VisitTotals("a", false, 0, clients, 0)], burst =>
+        {
+            var site = new FailedVisitTests();
+            site.Visit(600, "good");
+            var bursts = site.Every(period, burst);
+
+            site.Visit(longestDelay, bursts);
+            Assert.Equal([false], site._toldEnds);
+
+            site.Visit(Hour, bursts);
+            Assert.Equal([false], site._toldEnds);
+
+            site.Visit(120, "good");
+            Assert.Equal([false, true], site._toldEnds);
+        });
+    }
+
+    [Theory]
+    [InlineData(12, 0, 1, true)]
+    [InlineData(12, 0, 20, false)]
+    [InlineData(0, 12, 1, false)]
+    public void Bursts_beside_working_requests_count_by_their_share_unless_they_may_be_long_polls(
+        int failed, int unanswered, int succeeded, bool isTold)
+    {
+        var bursts = Every(22, new("a", ArePages: false, 0, failed, unanswered));
+
+        Visit(Hour, () => [.. bursts(), new("a", ArePages: false, succeeded, 0, 0)]);
+
+        Assert.Equal(isTold ? [false] : [], _toldEnds);
+    }
+
+    [Theory]
+    [InlineData(40, 2)]
+    [InlineData(1, 4)]
+    public void One_visitor_who_reloads_a_broken_page_raises_nothing(int requests, int loads)
+    {
+        Visit(600, "good");
+        Visit(loads * 20, Every(20, new("a", ArePages: false, 0, requests, requests)));
+        Visit(600, "silence");
+
+        Assert.Empty(_toldEnds);
+    }
+
+    [Fact]
+    public void A_stray_failure_does_not_bring_back_a_flood_that_has_ended()
+    {
+        Visit(10, () => [new("a", ArePages: false, 0, 5000, 0)]);
+        Visit(60, "good");
+
+        Visit(5, () => [new("a", ArePages: true, 50, 1, 0)]);
+
+        Assert.Empty(_traffic.Failing);
+    }
+
+    [Fact]
+    public void Stray_failures_do_not_turn_a_single_burst_into_a_series()
+    {
+        Visit(10, () => [new("a", ArePages: true, 50, 1, 0)]);
+        Visit(120, "good");
+
+        Visit(5, () => [new("a", ArePages: true, 0, 200, 0)]);
+
+        Assert.Empty(_traffic.Failing);
+    }
+
     [Fact]
     public void A_site_with_one_visit_a_minute_keeps_its_alert()
     {
@@ -116,11 +190,20 @@ public sealed class FailedVisitTests
         _ => [],
     };
 
-    private void Visit(int seconds, string traffic, bool hasInstance = true)
+    /// <summary>The first burst comes at once.</summary>
+    private Func<VisitTotals[]> Every(int period, VisitTotals burst)
+    {
+        int first = _second;
+        return () => (_second - first) % period < 5 ? [burst] : [];
+    }
+
+    private void Visit(int seconds, string traffic, bool hasInstance = true) => Visit(seconds, () => VisitsOf(traffic), hasInstance);
+
+    private void Visit(int seconds, Func<VisitTotals[]> visits, bool hasInstance = true)
     {
         for (int end = _second + seconds; _second < end; _second += 5)
         {
-            _traffic.Add(process: 1, [new("a.test", 0, 0, 0, hasInstance) { Visits = VisitsOf(traffic), Endpoints = ["a"] }], Now);
+            _traffic.Add(process: 1, [new("a.test", 0, 0, 0, hasInstance) { Visits = visits(), Endpoints = ["a"] }], Now);
             Look(AlertKind.RouteFails, _traffic.Failing.Length > 0);
         }
     }
