@@ -43,12 +43,13 @@ public sealed class ConnectProbes(LocalUnits units, Workloads workloads, Action 
         return bridges.FirstOrDefault()?.Name ?? "BRIDGE";
     }
 
-    /// <summary>A container that keeps crashing for this reason keeps its last result.</summary>
+    /// <summary>A container that keeps crashing for this reason keeps its last result, and a job loses it with its end.</summary>
     private async Task<BlockedConnection?> ProbeAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
         if (await workloads.FindAsync(name, cancel) is not Workload.InContainer(var container))
         {
-            return Array.Find(Blocked, known => known.Unit == name);
+            var last = Array.Find(Blocked, known => known.Unit == name);
+            return last is null || await workloads.HasEndedAsync(name, cancel) ? null : last;
         }
 
         foreach (var connection in unit.Application.Connections)

@@ -41,6 +41,27 @@ public sealed class Workloads(IUnitManager manager, LocalUnits units, MachineCon
     }
 
     /// <summary>
+    /// True if the unit was stopped or has finished. A service that has failed, and any unit that waits for its restart, have not.
+    /// </summary>
+    public async Task<bool> HasEndedAsync(string name, CancellationToken cancel)
+    {
+        if (units.Current.GetValueOrDefault(name) is not { IsStarted: true } unit)
+        {
+            return true;
+        }
+
+        try
+        {
+            var state = (await manager.ReadStatesAsync([name], cancel)).GetValueOrDefault(name, UnitState.NotFound);
+            return state.HasExited || state.Activity == Activity.Inactive || (unit.IsOneTime && state.Activity == Activity.Failed);
+        }
+        catch (Exception failure) when (failure is IOException or UnitManagerException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
     /// Returns the IDs of the containers that have outlasted a stopped unit, as they do while a dockerd with live-restore is away.
     /// </summary>
     public async Task<string[]> ListLeftBehindAsync(CancellationToken cancel)
