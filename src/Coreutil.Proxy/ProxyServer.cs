@@ -50,7 +50,7 @@ public sealed class ProxyServer : IAsyncDisposable
         (_options, _log, _time) = (options, log, time);
         _listeners = new(inherited);
         _backends = new(log, time);
-        _ports = new(_listeners, _backends, time, _stop.Token);
+        _ports = new(_listeners, _backends, options.Limits.Descriptors, log, time, _stop.Token);
     }
 
     /// <summary>Serves until <paramref name="cancel"/> or a takeover.</summary>

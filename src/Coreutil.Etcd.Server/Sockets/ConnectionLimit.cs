@@ -1,3 +1,4 @@
+using Coreutil.Core.Net;
 using Coreutil.Etcd.Server.Metrics;
 using Microsoft.Extensions.Logging;
 
@@ -19,9 +20,6 @@ internal enum PortKind
 /// <param name="reserved">How many of them no other kind can take.</param>
 internal sealed partial class ConnectionLimit(int maximum, int reserved, ILogger logger)
 {
-    /// <summary>The number that upstream etcd reserves.</summary>
-    private const int DescriptorsKept = 150;
-
     private readonly Lock _lock = new();
     private readonly int[] _open = new int[Enum.GetValues<PortKind>().Length];
     private int _shared;
@@ -32,18 +30,13 @@ internal sealed partial class ConnectionLimit(int maximum, int reserved, ILogger
     public static ConnectionLimit For(long descriptors, int descriptorsEach, ILogger logger)
     {
         // The two other kinds of ports together take at most two fifths of the kept descriptors.
-        long kept = descriptors == 0 ? 0 : Math.Min(DescriptorsKept, descriptors / 2);
-        return new(MostConnections(descriptors) / descriptorsEach, (int)kept / 5 / descriptorsEach, logger);
+        int reserved = ConnectionBudget.Kept(descriptors) / 5 / descriptorsEach;
+        return new(ConnectionBudget.MostConnections(descriptors == 0 ? long.MaxValue : descriptors, descriptorsEach), reserved, logger);
     }
 
     /// <summary>A limit that follows from the process's limit of open files.</summary>
     public static ConnectionLimit OfProcess(ILogger logger, int descriptorsEach = 1) =>
         For(ProcessStatus.DescriptorLimit(), descriptorsEach, logger);
-
-    /// <summary>All descriptors except the reserved ones, but at least half of them, so that a small limit still allows some connections.</summary>
-    /// <param name="descriptors">0 for no limit.</param>
-    internal static int MostConnections(long descriptors) =>
-        descriptors == 0 ? int.MaxValue : (int)Math.Min(Math.Max(descriptors - DescriptorsKept, descriptors / 2), int.MaxValue);
 
     /// <summary>Counts a new connection. False if it must be closed at once. It does not count then.</summary>
     public bool TryOpen(PortKind kind)

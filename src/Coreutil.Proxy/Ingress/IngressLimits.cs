@@ -1,3 +1,4 @@
+using Coreutil.Core.Net;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Coreutil.Proxy.Ingress;
@@ -6,12 +7,11 @@ namespace Coreutil.Proxy.Ingress;
 public sealed record IngressLimits
 {
     private const int HeaderBytes = 32 << 10;
-    private const int DescriptorsKept = 150;
 
     /// <summary>The limit of open files. Clients never get them all, because a new table and a certificate need some too.</summary>
     public long Descriptors { get; init; } = long.MaxValue;
 
-    public int Connections { get => (int)Math.Min(field, Math.Max(Descriptors - DescriptorsKept, Descriptors / 2)); init; } = 20_000;
+    public int Connections { get => Math.Min(field, ConnectionBudget.MostConnections(Descriptors)); init; } = 20_000;
 
     /// <summary>For one IPv4 address or one /64 of IPv6, unless that is a trusted proxy.</summary>
     public int ConnectionsOfClient { get; init; } = 2_000;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Proxy.Backends;
 using Coreutil.Proxy.Control;
@@ -9,13 +10,17 @@ using Coreutil.Proxy.Sockets;
 namespace Coreutil.Proxy.Ports;
 
 /// <summary>Serves <c>Connect=</c>: it passes each connection to a local port on to an instance of a service.</summary>
+/// <param name="descriptors">The limit of open files. Clients never get them all, because a new table and a takeover need some too.</param>
 /// <param name="stop">Ends the accepting. Open connections continue.</param>
-internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeProvider time, CancellationToken stop)
+internal sealed class LocalPorts(
+    Listeners listeners, BackendSet backends, long descriptors, Action<string> log, TimeProvider time, CancellationToken stop)
 {
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(200);
     private readonly Dictionary<string, (BackendPool Pool, List<Socket> Sockets)> _ports = [];
     private readonly LocalCallers _callers = new(time);
     private int _connections;
+    private int _listening;
+    private bool _isRefusalTold;
 
     /// <summary>Returns why ports cannot be opened.</summary>
     public Dictionary<string, string> Apply(ProxyPort[] wanted)
@@ -61,6 +66,7 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
             // The machine has no IPv6.
         }
 
+        Volatile.Write(ref _listening, listeners.All.Count());
         sockets.ForEach(socket => _ = AcceptAsync(socket, pool));
         return pool;
     }
@@ -70,6 +76,7 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
         _ports[listener].Sockets.ForEach(listeners.Close);
         _ports[listener].Pool.Close();
         _ports.Remove(listener);
+        Volatile.Write(ref _listening, listeners.All.Count());
     }
 
     private async Task AcceptAsync(Socket listener, BackendPool pool)
@@ -82,7 +89,7 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
 
     private async Task RelayAsync(Socket client, BackendPool pool)
     {
-        Interlocked.Increment(ref _connections);
+        int open = Interlocked.Increment(ref _connections);
         try
         {
             var caller = (IPEndPoint)client.RemoteEndPoint!;
@@ -90,6 +97,12 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
             {
                 // The prober resets the connection. An orderly end would block its fixed port for a minute.
                 await client.ReceiveAsync(new byte[1]).WaitAsync(BackendPool.Timeout, time).EndAsync();
+                return;
+            }
+
+            if (!HasRoom(open))
+            {
+                client.Close(timeout: 0);
                 return;
             }
 
@@ -111,5 +124,24 @@ internal sealed class LocalPorts(Listeners listeners, BackendSet backends, TimeP
             client.Dispose();
             Interlocked.Decrement(ref _connections);
         }
+    }
+
+    /// <summary>The log gets one line for a flood, and the next one only after half of the connections have ended.</summary>
+    /// <param name="open">The connections with the new one.</param>
+    private bool HasRoom(int open)
+    {
+        int most = ConnectionBudget.MostConnections(descriptors - Volatile.Read(ref _listening), descriptorsEach: 2);
+        if (open <= most / 2)
+        {
+            Volatile.Write(ref _isRefusalTold, false);
+        }
+
+        if (open > most && !Interlocked.Exchange(ref _isRefusalTold, true))
+        {
+            log($"Connect= refuses more than {most} connections, because this proxy may open only {descriptors} files: "
+                + "close idle connections, or raise the hard limit (DefaultLimitNOFILE= of systemd, or ulimit -Hn for a node)");
+        }
+
+        return open <= most;
     }
 }

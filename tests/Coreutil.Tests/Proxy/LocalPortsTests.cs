@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Coreutil.Proxy.Backends;
@@ -12,10 +13,15 @@ namespace Coreutil.Tests.Proxy;
 // The ports of Connect=, docs/reference/ingress.md.
 public sealed class LocalPortsTests : IDisposable
 {
+    /// <summary>Half are kept. The ports take one or two, and each of three connections takes two.</summary>
+    private const int Descriptors = 16;
+    private const int MostConnections = 3;
+
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(200);
     private readonly TcpListener _database = new(IPAddress.Loopback, 0);
     private readonly Listeners _listeners = new([]);
     private readonly SteppedTime _time = new();
+    private readonly ConcurrentQueue<string> _log = [];
     private readonly BackendSet _backends;
     private readonly LocalPorts _ports;
     private readonly ProxyPort _port;
@@ -24,7 +30,7 @@ public sealed class LocalPortsTests : IDisposable
     {
         _database.Start();
         _backends = new(_ => { }, _time);
-        _ports = new(_listeners, _backends, _time, CancellationToken.None);
+        _ports = new(_listeners, _backends, Descriptors, _log.Enqueue, _time, CancellationToken.None);
         _port = new(FreePorts.Next(), [$"{_database.LocalEndpoint}"]);
         Apply(_port);
     }
@@ -126,6 +132,44 @@ public sealed class LocalPortsTests : IDisposable
 
         using var served = await _database.AcceptSocketAsync(Cancel).Soon();
         Assert.Equal(1, await served.ReceiveAsync(new byte[1], Cancel).Soon());
+    }
+
+    [Fact]
+    public async Task Clients_that_would_take_the_last_open_files_are_refused_until_others_leave()
+    {
+        await FillAndEmptyAsync();
+        Assert.StartsWith("Connect= refuses more than 3 connections", Assert.Single(_log), StringComparison.Ordinal);
+
+        await FillAndEmptyAsync();
+        Assert.Equal(2, _log.Count);
+    }
+
+    private async Task FillAndEmptyAsync()
+    {
+        List<IDisposable> ends = [];
+        for (int open = 0; open < MostConnections; open++)
+        {
+            ends.Add(await ConnectAsync(_port.Port));
+            ends.Add(await _database.AcceptSocketAsync(Cancel).Soon());
+        }
+
+        await AssertRefusedAsync();
+        await AssertRefusedAsync();
+        Assert.False(_database.Pending());
+
+        ends.ForEach(end => end.Dispose());
+        await _time.PassUntilAsync(_ports.DrainAsync(Cancel), _poll);
+    }
+
+    private async Task AssertRefusedAsync()
+    {
+        using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        var reset = await Assert.ThrowsAsync<SocketException>(async () =>
+        {
+            await client.ConnectAsync(IPAddress.Loopback, _port.Port, Cancel);
+            await client.ReceiveAsync(new byte[1], Cancel).Soon();
+        });
+        Assert.Equal(SocketError.ConnectionReset, reset.SocketErrorCode);
     }
 
     private void Apply(params ProxyPort[] ports)

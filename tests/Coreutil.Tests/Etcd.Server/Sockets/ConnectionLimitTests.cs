@@ -1,3 +1,4 @@
+using Coreutil.Core.Net;
 using Coreutil.Etcd.Server.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -10,9 +11,17 @@ public sealed class ConnectionLimitTests
     [InlineData(65536, 65386)]
     [InlineData(1024, 874)]
     [InlineData(200, 100)]
-    [InlineData(0, int.MaxValue)]
     [InlineData(1L << 40, int.MaxValue)]
-    public void Some_descriptors_are_reserved(long descriptors, int connections) => Assert.Equal(connections, ConnectionLimit.MostConnections(descriptors));
+    public void Some_descriptors_are_reserved(long descriptors, int connections) =>
+        Assert.Equal(connections, ConnectionBudget.MostConnections(descriptors));
+
+    [Fact]
+    public void A_process_without_a_limit_refuses_nobody()
+    {
+        var limit = ConnectionLimit.For(descriptors: 0, descriptorsEach: 1, NullLogger.Instance);
+
+        Assert.All(Enumerable.Range(0, 1000), _ => Assert.True(limit.TryOpen(PortKind.Client)));
+    }
 
     [Theory]
     [InlineData(1024, 1, 874, 30)]
