@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
@@ -41,7 +42,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
         }
 
         string log = Path.Combine(options.StateDirectory, "unitd.log");
-        DetachedProcess.Start(
+        OpenFiles.StartWith(options.OpenFiles, () => DetachedProcess.Start(
             executable,
             [
                 "coreutil", daemonApplet, "--state-dir", options.StateDirectory, "--address", options.Address.ToString(), "--etcd-endpoint", options.EtcdEndpoint.ToString(),
@@ -49,7 +50,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
                 .. options.UnitsDirectory is { } units ? (string[])["--units-dir", units] : [],
                 "--unit-path", string.Join(':', options.UnitPath),
             ],
-            log);
+            log));
         for (int attempt = 0; attempt < 1000; attempt++)
         {
             if (await client.AnswersAsync(cancel))

@@ -10,20 +10,43 @@ public static unsafe class OpenFiles
 {
     public const int Resource = 7;
 
-    /// <summary>Raises the limit of this process to the highest possible value.</summary>
+    /// <summary>Enough for fleetd and a node. Their helpers inherit it, and some programs try to close each possible descriptor.</summary>
+    public const ulong OfDaemon = 65536;
+
+    /// <summary>Raises the limit of this process to the wanted value, or as far as possible. A higher one stays.</summary>
     /// <returns>The previous limit.</returns>
-    public static ResourceLimit Raise()
+    public static ResourceLimit Raise(ulong wanted = ulong.MaxValue)
     {
-        ulong* values = stackalloc ulong[2];
-        _ = LibC.GetLimit(Resource, values);
-        var before = new ResourceLimit(Resource, values[0], values[1]);
-        Set(before with { Soft = before.Hard });
+        var before = Read();
+        Set(before with { Soft = Math.Clamp(wanted, before.Soft, before.Hard) });
         return before;
+    }
+
+    /// <summary>Gives a child an earlier limit. posix_spawn cannot set one, so this process has it too during the start.</summary>
+    public static void StartWith(ResourceLimit? limit, Action start)
+    {
+        var own = Read();
+        Set(limit ?? own);
+        try
+        {
+            start();
+        }
+        finally
+        {
+            Set(own);
+        }
     }
 
     public static void Set(ResourceLimit limit)
     {
         ulong* values = stackalloc[] { limit.Soft, limit.Hard };
         _ = LibC.SetLimit(Resource, values);
+    }
+
+    private static ResourceLimit Read()
+    {
+        ulong* values = stackalloc ulong[2];
+        _ = LibC.GetLimit(Resource, values);
+        return new(Resource, values[0], values[1]);
     }
 }

@@ -12,6 +12,7 @@ using Coreutil.Core.ServiceManager;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
+using Coreutil.Supervisor.Exec;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Applets.Fleetd;
@@ -39,9 +40,12 @@ internal static class FleetdCommand
             var place = LocalCluster.Of(config);
             HashStoredToken(place, log);
             OomScore.Protect();
+            var openFiles = OpenFiles.Raise(OpenFiles.OfDaemon);
             var manager = LocalUnitManager.Choose(context, config);
             await using var daemon = await FleetDaemon.StartAsync(
-                config, manager, stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), stop), log, context.Time, cancel);
+                config, manager,
+                stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), openFiles, stop),
+                log, context.Time, cancel);
             string file = request.ConfigFile ?? FleetConfig.DefaultFile;
             using var signals = new FleetdSignals(daemon, () => minimum.Follow(Reread(context, request, log)), file, context.Out, log);
             Task[] ofCluster = place is null ? [] : ServeCluster(context, place, daemon, log, cancel);

@@ -6,6 +6,7 @@ using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Settings;
 using Coreutil.Supervisor;
+using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Units;
@@ -41,9 +42,11 @@ internal static class LocalUnitManager
     /// <param name="config">The configuration of fleetd.</param>
     /// <param name="manager">The result of <see cref="Choose"/> or <see cref="Embedded"/>.</param>
     /// <param name="store">The address where units reach the store, if <paramref name="config"/> does not contain one.</param>
+    /// <param name="openFiles">The limit before this process has raised its own. The units get it.</param>
     /// <param name="cancel">Cancels the attempt.</param>
     /// <exception cref="FleetStartException">The unit manager cannot be started or reached.</exception>
-    public static async Task EnsureRunningAsync(AppletContext context, FleetConfig config, IUnitManager manager, IPEndPoint store, CancellationToken cancel)
+    public static async Task EnsureRunningAsync(
+        AppletContext context, FleetConfig config, IUnitManager manager, IPEndPoint store, ResourceLimit openFiles, CancellationToken cancel)
     {
         try
         {
@@ -58,6 +61,7 @@ internal static class LocalUnitManager
             {
                 StateDirectory = StateDirectoryOf(config),
                 UnitsDirectory = config.UnitsDirectory == FleetConfig.DefaultUnitsDirectory ? null : Path.GetFullPath(config.UnitsDirectory),
+                OpenFiles = openFiles,
                 BinDirectory = LinkDirectory.Of(context),
                 Address = IPAddress.TryParse(config.PublicIp, out var address) ? address : LocalAddress.Main(),
                 EtcdEndpoint = config.EtcdServers.FirstOrDefault(server => !UnixUrl.Is(server)) is { } server ? await ResolveAsync(server, cancel) : store,

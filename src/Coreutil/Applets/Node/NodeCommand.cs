@@ -19,6 +19,7 @@ using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
+using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Processes;
 using Microsoft.Extensions.Logging;
 
@@ -53,6 +54,7 @@ internal static partial class NodeCommand
     {
         var log = logs.CreateLogger("node");
         OomScore.Protect();
+        var openFiles = OpenFiles.Raise(OpenFiles.OfDaemon);
         // fleetd and unitd check their directories too, but the store would have written by then.
         string unitd = LocalUnitManager.UnitdDirectoryIn(request.DataDirectory);
         if ((DirectoryFormat.Refusal(request.DataDirectory) ?? DirectoryFormat.Refusal(unitd)) is { } refusal)
@@ -112,7 +114,7 @@ internal static partial class NodeCommand
         }
 
         Task StartUnitdAsync(CancellationToken stop) =>
-            LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, request.Member.Port), stop);
+            LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, request.Member.Port), openFiles, stop);
 
         Task RunConfdAsync(CancellationToken stop) => RenderAsync(context, request, logs.CreateLogger("confd"), stop);
     }
