@@ -44,6 +44,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private SnapshotKeeper? _snapshots;
     private LocalMember? _member;
     private MemberPorts? _ports;
+    private volatile Liveness? _liveness;
     private Task _loop = Task.CompletedTask;
     private Task _announcing = Task.CompletedTask;
     private Task _keepingSize = Task.CompletedTask;
@@ -79,6 +80,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
 
     /// <summary>The member's id as the API writes it.</summary>
     public string MemberId => _member!.Self.IdText;
+
+    /// <summary>False if a thread of the member hangs. A member that stops counts as alive, because its threads end one by one.</summary>
+    public bool IsAlive() => _liveness?.IsAlive() != false;
 
     /// <summary>Renames the data of a member that the cluster removed. The process can later join only as a new member.</summary>
     public static void PutAside(EtcdConfig config)
@@ -143,6 +147,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             }
 
             await server._bridges.StartAsync(ports.Clients);
+            server._liveness = new(member.Loop, server._clientLoops.PingAsync);
             return server;
         }
         catch (Exception failure)
@@ -166,6 +171,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _liveness = null;
+
         // First hand leadership over, so that the cluster needs no election. For two more heartbeats, each answer tells its client that the connection closes.
         // Then finish the open requests while the peers are still connected, because writes need a quorum.
         await _draining.CancelAsync();

@@ -13,6 +13,11 @@ namespace Coreutil.Cluster.Discovery;
 /// <param name="onReady">Called each time when a role has started.</param>
 public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvider time)
 {
+    private volatile EtcdServer? _server;
+
+    /// <summary>False if a thread of a running member hangs. A start and a proxy have no threads of their own to ask.</summary>
+    public bool IsAlive() => _server?.IsAlive() != false;
+
     /// <exception cref="EtcdStartException">No cluster was found, or a role cannot start.</exception>
     public async Task RunAsync(EtcdConfig config, Joining joining, CancellationToken cancel)
     {
@@ -111,8 +116,10 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
         ImmutableArray<string>? standbyFor;
         await using (var server = await EtcdServer.StartAsync(config, logger, time, cancel))
         {
+            _server = server;
             onReady();
             await server.Completion.WaitAsync(cancel);
+            _server = null;
             standbyFor = server.StandbyFor;
         }
 

@@ -9,7 +9,12 @@ public static class SystemdNotify
     /// <summary>
     /// Sends a state such as <c>READY=1</c> to <paramref name="socketPath"/>, the value of NOTIFY_SOCKET. False if the path is empty or no process listens.
     /// </summary>
-    public static bool Send(string? socketPath, string state)
+    public static bool Send(string? socketPath, string state) => Send(socketPath, state, waits: true);
+
+    /// <summary>Drops the message if the manager's queue is full, as when the manager hangs.</summary>
+    public static bool SendWithoutWaiting(string? socketPath, string state) => Send(socketPath, state, waits: false);
+
+    private static bool Send(string? socketPath, string state, bool waits)
     {
         if (string.IsNullOrEmpty(socketPath))
         {
@@ -22,6 +27,7 @@ public static class SystemdNotify
         {
             using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
             socket.Connect(new UnixDomainSocketEndPoint(path));
+            socket.Blocking = waits;
             return socket.Send(Encoding.UTF8.GetBytes(state)) > 0;
         }
         catch (SocketException)

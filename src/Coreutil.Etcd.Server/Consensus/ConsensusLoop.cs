@@ -35,6 +35,7 @@ internal sealed partial class ConsensusLoop(
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ConsensusStatus _status = new(RaftRole.Follower, null, 0, time.GetUtcNow());
     private Input.SnapshotReceived? _arrivedSnapshot;
+    private TaskCompletionSource? _ping;
     private ulong _nextId = (ulong)time.GetUtcNow().UtcTicks;
     private LogPosition _applied = node.Snapshot.Position;
     private ulong _appliedIndex = node.Snapshot.Index;
@@ -82,6 +83,9 @@ internal sealed partial class ConsensusLoop(
     /// <summary>How long the present write of the log has lasted. Zero between writes.</summary>
     public TimeSpan DiskWait => Interlocked.Read(ref _persistingSince) is > 0 and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
+    /// <summary>True while the loop writes the log, installs a snapshot, waits for room, or removes old segments.</summary>
+    public bool WaitsForDisk => Interlocked.Read(ref _persistingSince) > 0 || storage.IsBusy;
+
     /// <summary>The leader's knowledge about the other members at the last sweep. Empty on all other members.</summary>
     public IReadOnlyList<MemberProgress> Progress { get; private set; } = [];
 
@@ -126,6 +130,15 @@ internal sealed partial class ConsensusLoop(
         {
             throw new OperationCanceledException("the server is stopping");
         }
+    }
+
+    /// <summary>Completes at the loop's next turn, which needs no leader. A later call replaces an open one.</summary>
+    public Task PingAsync()
+    {
+        var ping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Volatile.Write(ref _ping, ping);
+        _wake.Set();
+        return ping.Task;
     }
 
     /// <summary>Passes a peer's message to the loop. False if the queue is full and the message is dropped.</summary>
@@ -207,6 +220,7 @@ internal sealed partial class ConsensusLoop(
                 do
                 {
                     cancel.ThrowIfCancellationRequested();
+                    Interlocked.Exchange(ref _ping, null)?.SetResult();
                     TakeInputs();
                     isBusy = TakeStep();
                 }

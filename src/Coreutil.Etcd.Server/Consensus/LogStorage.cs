@@ -19,6 +19,10 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
     private volatile int _refusedBytes;
 
     private volatile bool _wasRefusedDescriptor;
+    private volatile bool _isBusy;
+
+    /// <summary>True while the log reserves space or removes segments. Any thread may read it.</summary>
+    public bool IsBusy => _isBusy;
 
     /// <summary>
     /// True if the log cannot grow, even while its reserve still takes entries. A refusal counts too, because the free space shows neither
@@ -35,7 +39,10 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
     /// <summary>False if the disk has no room for records of this size, or the log lacks a file descriptor.</summary>
     public bool TryReserve(int recordBytes)
     {
-        if (!log.TryReserve(recordBytes))
+        _isBusy = true;
+        bool isReserved = log.TryReserve(recordBytes);
+        _isBusy = false;
+        if (!isReserved)
         {
             _wasRefusedDescriptor = log.LacksDescriptor;
             _refusedBytes = Math.Clamp(recordBytes, 1, LargestRetry);
@@ -92,7 +99,12 @@ internal sealed partial class LogStorage(WriteAheadLog log, HardState state, ILo
         Append(ready, ready.Snapshot!.Position);
     }
 
-    public void DeleteThrough(ulong index, int segmentsKept) => log.DeleteThrough(index, segmentsKept);
+    public void DeleteThrough(ulong index, int segmentsKept)
+    {
+        _isBusy = true;
+        log.DeleteThrough(index, segmentsKept);
+        _isBusy = false;
+    }
 
     private static bool TrySyncDirectory(string path)
     {

@@ -76,6 +76,14 @@ internal sealed class SocketLoop : SynchronizationContext, IAsyncDisposable
         _wake.Set();
     }
 
+    /// <summary>Completes when the loop has done the work that was posted before.</summary>
+    public Task PingAsync()
+    {
+        var ping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Post(_ => ping.SetResult(), null);
+        return ping.Task;
+    }
+
     /// <summary>Ends the thread after the work that was posted before. Later work is dropped, and so is a second call.</summary>
     public async ValueTask DisposeAsync()
     {

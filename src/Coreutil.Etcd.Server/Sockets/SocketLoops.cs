@@ -19,6 +19,9 @@ internal sealed class SocketLoops(int count) : IAsyncDisposable
         return new LoopConnection(socket, _loops[Interlocked.Increment(ref _opened) % _loops.Length], end, onClosed);
     }
 
+    /// <summary>Completes when each loop has had a turn.</summary>
+    public Task PingAsync() => Task.WhenAll(_loops.Select(loop => loop.PingAsync()));
+
     /// <summary>Kestrel must have stopped before.</summary>
     public async ValueTask DisposeAsync()
     {

@@ -14,6 +14,7 @@ internal static partial class EtcdCommand
 {
     public static async Task<int> RunAsync(AppletContext context, IReadOnlyDictionary<string, string> flags, CancellationToken cancel)
     {
+        await using var watchdog = Watchdog.Start(context.Variable, context.Time);
         var settings = EtcdSettings.Read(flags, context.Variable);
         using var logging = settings.Log.Open(context);
         var logger = logging.CreateLogger("etcdmain");
@@ -46,6 +47,7 @@ internal static partial class EtcdCommand
         WarnAboutCertificates(settings.Config, logger, context.Time);
         var config = Inherit(settings.Config, SocketActivation.Sockets(context.Variable, Environment.ProcessId));
         var roles = new EtcdRoles(() => SystemdNotify.Send(context.Variable("NOTIFY_SOCKET"), "READY=1"), logger, context.Time);
+        watchdog.IsAlive = roles.IsAlive;
         try
         {
             config = settings.AutoTls.Apply(config, context.Time.GetUtcNow());

@@ -28,6 +28,7 @@ internal static class FleetdCommand
             return ExitCode.Success;
         }
 
+        await using var watchdog = Watchdog.Start(context.Variable, context.Time);
         try
         {
             var (config, warnings) = ReadConfig(context, request);

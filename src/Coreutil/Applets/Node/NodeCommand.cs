@@ -13,6 +13,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Logging;
+using Coreutil.Core.ServiceManager;
 using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Server.Settings;
@@ -52,6 +53,7 @@ internal static partial class NodeCommand
 
     private static async Task RunPartsAsync(AppletContext context, NodeRequest request, ILoggerFactory logs, CancellationToken cancel)
     {
+        await using var watchdog = Watchdog.Start(context.Variable, context.Time);
         var log = logs.CreateLogger("node");
         OomScore.Protect();
         var openFiles = OpenFiles.Raise(OpenFiles.OfDaemon);
@@ -66,6 +68,7 @@ internal static partial class NodeCommand
         var member = new NodeMember(request);
         await member.PrepareAsync(line => context.Error.WriteLine($"node: {line}"), context.Time, cancel);
         await using var store = await NodeStore.StartAsync(member, logs.CreateLogger("etcd"), context.Time, cancel);
+        watchdog.IsAlive = () => store.Server?.IsAlive() != false;
         using var localId = member.HoldLocalId();
         var config = member.ReadFleetConfig();
         var manager = LocalUnitManager.Embedded(config);

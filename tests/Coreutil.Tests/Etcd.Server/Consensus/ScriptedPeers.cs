@@ -26,6 +26,9 @@ internal sealed class ScriptedPeers(Func<(WalContent Log, LogPosition Snapshot)>
     /// <summary>Receives the answers of the present members.</summary>
     public Func<Input, bool> Post { get; set; } = _ => false;
 
+    /// <summary>Called on the loop's thread for each message to a member.</summary>
+    public Action? OnSend { get; set; }
+
     public List<Message> BrokenPromises { get; } = [];
 
     public ImmutableArray<Member> Followed { get; private set; } = [];
@@ -64,6 +67,7 @@ internal sealed class ScriptedPeers(Func<(WalContent Log, LogPosition Snapshot)>
                 continue;
             }
 
+            OnSend?.Invoke();
             if (!IsKeptByTheDisk(message))
             {
                 BrokenPromises.Add(message);

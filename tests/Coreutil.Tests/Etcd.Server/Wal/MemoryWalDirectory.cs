@@ -26,6 +26,9 @@ internal sealed class MemoryWalDirectory : IWalDirectory
     /// <summary>Called at the beginning of each sync. A test simulates a hanging disk by not returning.</summary>
     public Action? OnSync { get; set; }
 
+    /// <summary>Like <see cref="OnSync"/>, for each write.</summary>
+    public Action? OnWrite { get; set; }
+
     private bool IsOff => SyncsUntilPowerLoss < 0;
 
     public IReadOnlyList<string> List() => [.. _written.Keys];
@@ -36,6 +39,7 @@ internal sealed class MemoryWalDirectory : IWalDirectory
 
     public void Write(string name, long offset, ReadOnlySpan<byte> bytes)
     {
+        OnWrite?.Invoke();
         if (IsOff)
         {
             return;
