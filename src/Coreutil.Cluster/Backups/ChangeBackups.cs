@@ -14,9 +14,11 @@ public sealed partial class ChangeBackups(string executable, Func<RegistrySnapsh
     /// <summary>Three attempts fit into ten minutes, and a series of changes shares one backup.</summary>
     internal static readonly TimeSpan Period = TimeSpan.FromMinutes(3);
 
+    private static readonly TimeSpan _deadline = TimeSpan.FromHours(12);
+
     /// <summary>A process of its own gives its memory back. Its errors go to fleetd's journal.</summary>
     internal Func<CancellationToken, Task> SaveAsync { get; init; } = cancel =>
-        HostPrograms.RunAsync(executable, ["setup", "backup", "--keep=1", BackupSteps.ChangesDirectory], "", cancel);
+        HostPrograms.RunAsync(executable, ["setup", "backup", "--keep=1", BackupSteps.ChangesDirectory], "", _deadline, cancel);
 
     /// <summary>Ends only when it is cancelled.</summary>
     public async Task RunAsync(CancellationToken cancel)

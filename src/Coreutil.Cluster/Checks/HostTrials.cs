@@ -34,6 +34,7 @@ internal static class HostTrials
 
         // Other exit codes than 0 and 1 are errors, such as a firewalld that does not run.
         async Task<bool> DeniesAsync(string query) =>
-            ProgramPath.TryFind("firewall-cmd") is { } program && await HostPrograms.RunAsync(program, ["--quiet", query], "", cancel) == 1;
+            ProgramPath.TryFind("firewall-cmd") is { } program
+            && await HostPrograms.RunAsync(program, ["--quiet", query], "", TimeSpan.FromMinutes(10), cancel) == 1;
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Portable;
 

@@ -77,7 +77,9 @@ internal sealed class PodmanService(string program, TimeProvider time) : IDispos
         // Only the owner can enter a temporary directory. Whoever reaches the socket can run any container.
         string directory = Directory.CreateTempSubdirectory("fleetd-podman-").FullName;
         string socket = Path.Combine(directory, "podman.sock");
-        var process = EngineClient.StartInfoOf(program, ["system", "service", IdleLimit, $"unix://{socket}"]).Start(failure =>
+        var start = ProgramStart.OutsideUnit(program, ["system", "service", IdleLimit, $"unix://{socket}"]);
+        start.RedirectStandardError = true;
+        var process = start.Start(failure =>
         {
             Directory.Delete(directory);
             return new IOException($"cannot run {program}: {failure.Message}: install it in a directory of fleetd's PATH");

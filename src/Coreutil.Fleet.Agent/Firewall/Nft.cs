@@ -1,7 +1,6 @@
-using System.Diagnostics;
+using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
-using Coreutil.Core.Tasks;
 
 namespace Coreutil.Fleet.Firewall;
 
@@ -22,7 +21,7 @@ public interface INftables
 /// <summary>Uses the program nft.</summary>
 public sealed class Nft : INftables
 {
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(20);
+    private static readonly Launcher _launcher = new("nft", TimeSpan.FromSeconds(20)) { Remedy = "install nftables" };
 
     /// <summary>Returns why this machine cannot filter, or null. It changes nothing.</summary>
     public async Task<string?> ProbeAsync(CancellationToken cancel)
@@ -70,33 +69,14 @@ public sealed class Nft : INftables
 
     public async Task<string> RunAsync(string script, bool isTrial, CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_timeout);
-        using var process = Start(isTrial ? ["--check", "--file", "-"] : ["--file", "-"]);
-        using var ending = limit.Token.Register(process.Kill);
-        using var outputs = process.StandardOutput;
-        using var errors = process.StandardError;
-        var output = outputs.ReadToEndAsync(CancellationToken.None);
-        var error = errors.ReadToEndAsync(CancellationToken.None);
-
-        // If nft ends before it has read all, its own error says why.
-        await process.StandardInput.WriteAsync(script).EndAsync();
-        await process.StandardInput.BaseStream.DisposeAsync();
-        await Task.WhenAll(output, error, process.WaitForExitAsync(CancellationToken.None));
-        cancel.ThrowIfCancellationRequested();
-        if (process.ExitCode == 0)
+        string[] arguments = isTrial ? ["--check", "--file", "-"] : ["--file", "-"];
+        var text = await _launcher.WithInput(Encoding.UTF8.GetBytes(script)).CaptureAsync(arguments, cancel);
+        if (text.ExitCode == 0)
         {
-            return await output;
+            return text.Output;
         }
 
-        string reason = (await error).Split('\n')[0].Split("Error: ")[^1];
-        throw new IOException(reason.Length > 0 ? $"nft says \"{reason}\"" : $"nft has hung or failed (exit code {process.ExitCode})");
+        string reason = text.Errors.Split('\n')[0].Split("Error: ")[^1];
+        throw new IOException(reason.Length > 0 ? $"nft says \"{reason}\"" : $"nft has failed (exit code {text.ExitCode})");
     }
-
-    private static Process Start(string[] arguments) => new ProcessStartInfo("nft", arguments)
-    {
-        RedirectStandardInput = true,
-        RedirectStandardOutput = true,
-        RedirectStandardError = true,
-    }.Start(failure => new IOException($"cannot run nft ({failure.Message}): install nftables", failure));
 }

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Coreutil.Core.Files;
-using Coreutil.Core.Tasks;
 using Coreutil.Core.Terminals;
 
 namespace Coreutil.Fleet.Containers;
@@ -14,9 +12,6 @@ public sealed class EngineException(string message, Exception? inner = null) : I
 public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string> Command)
 {
     private const int LongestReason = 500;
-
-    // Podman would take the sockets of fleet's own unit, and report itself as the main process of that unit.
-    private static readonly string[] _variablesOfUnit = ["LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES", "NOTIFY_SOCKET"];
 
     public IReadOnlyDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
 
@@ -42,41 +37,19 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
     public async Task<string[]> RunAsync(string[] arguments, CancellationToken cancel)
     {
         string output = "";
-        await RunAsync(arguments, async (process, stop) => output = await process.StandardOutput.ReadToEndAsync(stop), cancel);
+        await ReadAsync(arguments, async (reader, stop) => output = await reader.ReadToEndAsync(stop), cancel);
         return output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
-    /// <param name="exchange">Writes the input, or reads the output. A failure of the command goes before one of this function.</param>
+    /// <param name="read">Reads the output. A failure of the command goes before one of this function.</param>
     /// <exception cref="EngineException">The command has failed.</exception>
-    public async Task RunAsync(string[] arguments, Func<Process, CancellationToken, Task> exchange, CancellationToken cancel)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(Timeout);
-        using var process = Start(arguments);
-        using var ending = limit.Token.Register(process.Kill);
-        using var errors = process.StandardError;
-        using var output = process.StandardOutput;
-        var reason = RelayAsync(errors, limit.Token);
-        var exchanged = exchange(process, limit.Token);
-        await exchanged.EndAsync();
-        await process.StandardInput.BaseStream.DisposeAsync();
-        await Task.WhenAll(output.BaseStream.CopyToAsync(Stream.Null, limit.Token), reason).EndAsync();
-        await process.WaitForExitAsync(CancellationToken.None);
-        cancel.ThrowIfCancellationRequested();
-        if (limit.IsCancellationRequested)
-        {
-            throw new EngineException($"{Engine} has not answered for {Timeout.TotalMinutes} minutes");
-        }
+    public Task ReadAsync(string[] arguments, Func<StreamReader, CancellationToken, Task> read, CancellationToken cancel) =>
+        LaunchAsync(arguments, write: (_, _) => Task.CompletedTask, read, cancel);
 
-        if (process.ExitCode != 0)
-        {
-            string last = await reason ?? $"exit code {process.ExitCode}";
-            string shown = PlainText.Of(string.Concat(last.Trim().TrimEnd('.').Take(LongestReason)));
-            throw new EngineException($"{Engine} says \"{shown}\"", exchanged.Exception?.InnerException);
-        }
-
-        await exchanged;
-    }
+    /// <param name="write">Writes the input. A failure of the command goes before one of this function.</param>
+    /// <exception cref="EngineException">The command has failed.</exception>
+    public Task WriteAsync(string[] arguments, Func<Stream, CancellationToken, Task> write, CancellationToken cancel) =>
+        LaunchAsync(arguments, write, read: (_, _) => Task.CompletedTask, cancel);
 
     /// <summary>Copies a stream to <see cref="Log"/>, and returns its last line with words.</summary>
     public async Task<string?> RelayAsync(StreamReader output, CancellationToken cancel)
@@ -91,24 +64,26 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
         return last;
     }
 
-    public static ProcessStartInfo StartInfoOf(string program, IEnumerable<string> arguments)
+    private async Task LaunchAsync(
+        string[] arguments, Func<Stream, CancellationToken, Task> write, Func<StreamReader, CancellationToken, Task> read,
+        CancellationToken cancel)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardError = true };
-        Array.ForEach(_variablesOfUnit, variable => start.Environment.Remove(variable));
-        return start;
-    }
-
-    private Process Start(string[] arguments)
-    {
-        var start = StartInfoOf(Command[0], [.. Command[1..], .. arguments]);
-        start.WorkingDirectory = Directory;
-        start.RedirectStandardInput = true;
-        start.RedirectStandardOutput = true;
-        foreach (var (name, value) in Environment)
+        string? reason = null;
+        var launcher = new Launcher(Command[0], Timeout)
         {
-            start.Environment[name] = value;
+            Directory = Directory,
+            Variables = Environment,
+            WriteInput = write,
+            ReadOutput = read,
+            ReadErrors = async (errors, stop) => reason = await RelayAsync(errors, stop),
+            MakeError = (message, cause) => new EngineException(message, cause),
+        };
+        var end = await launcher.RunAsync([.. Command[1..], .. arguments], cancel);
+        if (end.ExitCode != 0)
+        {
+            string last = reason ?? $"exit code {end.ExitCode}";
+            string shown = PlainText.Of(string.Concat(last.Trim().TrimEnd('.').Take(LongestReason)));
+            throw new EngineException($"{Engine} says \"{shown}\"", end.StreamFailure);
         }
-
-        return start.Start(failure => new EngineException($"cannot run {Command[0]}: {failure.Message}", failure));
     }
 }

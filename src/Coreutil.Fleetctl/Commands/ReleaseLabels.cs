@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Portable;
+using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;

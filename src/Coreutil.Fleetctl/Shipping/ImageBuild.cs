@@ -33,7 +33,7 @@ internal sealed class ImageBuild(BuildFile file, IFilesApi? cluster, AppletConte
         string[] arguments = ["build", .. platform, $"--tag={own}", .. file.FlagsFor(client.Engine), file.Context];
         var builder = client.ForTransfer() with { Directory = file.Directory, Log = TextWriter.Synchronized(context.Error) };
         await context.Error.WriteLineAsync($"Building {file.Name} with {client.Engine}");
-        await builder.RunAsync(arguments, (process, stop) => builder.RelayAsync(process.StandardOutput, stop), cancel);
+        await builder.ReadAsync(arguments, builder.RelayAsync, cancel);
         try
         {
             var facts = await ImageFacts.ReadAsync(client, own, cancel)

@@ -101,8 +101,8 @@ internal sealed class LocalImage(ImageName name, EngineClient client, ImageFacts
             var saved = createEmpty();
             try
             {
-                await client.ForTransfer().RunAsync(
-                    ["save", .. flags, facts.Id], (process, stop) => saved.ReadAsync(process.StandardOutput.BaseStream, stop), cancel);
+                await client.ForTransfer().ReadAsync(
+                    ["save", .. flags, facts.Id], (output, stop) => saved.ReadAsync(output.BaseStream, stop), cancel);
                 return saved;
             }
             catch

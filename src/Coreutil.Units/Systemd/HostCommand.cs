@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using Coreutil.Core.Files;
 
 namespace Coreutil.Units.Systemd;
@@ -9,47 +7,14 @@ namespace Coreutil.Units.Systemd;
 /// </summary>
 internal static class HostCommand
 {
-    public static async Task<UnitStatusText> RunAsync(string program, IEnumerable<string> arguments, CancellationToken cancel)
+    /// <summary>A search in a large journal on a slow disk takes minutes.</summary>
+    public static readonly TimeSpan JournalDeadline = TimeSpan.FromMinutes(10);
+
+    public static async Task<UnitStatusText> RunAsync(
+        string program, IEnumerable<string> arguments, TimeSpan deadline, CancellationToken cancel)
     {
-        using var process = Start(program, arguments);
-        try
-        {
-            var output = process.StandardOutput.ReadToEndAsync(cancel);
-            var error = process.StandardError.ReadToEndAsync(cancel);
-            await process.WaitForExitAsync(cancel);
-            return new(await output + await error, process.ExitCode);
-        }
-        finally
-        {
-            process.Kill();
-        }
+        var launcher = new Launcher(program, deadline) { MakeError = (message, cause) => new SystemdException(message, cause) };
+        var text = await launcher.CaptureAsync(arguments, cancel);
+        return new(text.Output + text.Errors, text.ExitCode);
     }
-
-    public static async IAsyncEnumerable<string> ReadLinesAsync(
-        string program, IEnumerable<string> arguments, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        using var process = Start(program, arguments);
-        try
-        {
-            var error = process.StandardError.ReadToEndAsync(cancel);
-            while (await process.StandardOutput.ReadLineAsync(cancel) is { } line)
-            {
-                yield return line;
-            }
-
-            await process.WaitForExitAsync(cancel);
-            if (process.ExitCode != 0)
-            {
-                throw new SystemdException($"{program} ended with {process.ExitCode}: {(await error).Trim()}");
-            }
-        }
-        finally
-        {
-            process.Kill();
-        }
-    }
-
-    private static Process Start(string program, IEnumerable<string> arguments) =>
-        new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
-            .Start(missing => new SystemdException($"cannot run {program}: {missing.Message}", missing));
 }

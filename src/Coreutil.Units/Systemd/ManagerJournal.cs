@@ -9,18 +9,15 @@ internal static class ManagerJournal
     private static readonly TimeSpan _syncTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Waits until journald has stored the entries that are on their way to it.</summary>
-    public static async Task SyncAsync(TimeProvider time, CancellationToken cancel)
+    public static async Task SyncAsync(CancellationToken cancel)
     {
-        using var timeout = new CancellationTokenSource(_syncTimeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
         try
         {
-            await HostCommand.RunAsync("journalctl", ["--sync"], limit.Token);
+            await HostCommand.RunAsync("journalctl", ["--sync"], _syncTimeout, cancel);
         }
-        catch (Exception error) when (error is SystemdException or OperationCanceledException)
+        catch (SystemdException)
         {
             // A journald that hangs or is missing must not hold up the agent.
-            cancel.ThrowIfCancellationRequested();
         }
     }
 
@@ -42,9 +39,9 @@ internal static class ManagerJournal
         string[] arguments = ["--boot", "--no-pager", "--output=export", .. options, .. sender, .. matches];
         try
         {
-            return (await HostCommand.RunAsync("journalctl", arguments, cancel)).Text;
+            return (await HostCommand.RunAsync("journalctl", arguments, HostCommand.JournalDeadline, cancel)).Text;
         }
-        catch (SystemdException)
+        catch (SystemdException failure) when (failure.InnerException is not TimeoutException)
         {
             return "";
         }

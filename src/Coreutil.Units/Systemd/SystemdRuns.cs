@@ -37,7 +37,7 @@ internal sealed class SystemdRuns(SystemdBus bus, SystemdOptions options, TimePr
         }
 
         // systemd forgets an inactive unit that no other one refers to. Only the text of its message tells a skip from a success.
-        await ManagerJournal.SyncAsync(time, cancel);
+        await ManagerJournal.SyncAsync(cancel);
         string since = FormattableString.Invariant($"--since=@{requested.ToUnixTimeMilliseconds() / 1000m}");
         string[] matches = [since, "JOB_TYPE=start", "JOB_RESULT=done"];
         string message = await ManagerJournal.ReadLastAsync(name, options.IsUser, "MESSAGE", matches, cancel) ?? "";

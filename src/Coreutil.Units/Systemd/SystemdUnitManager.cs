@@ -211,10 +211,9 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     }
 
     public Task<UnitStatusText> ReadStatusAsync(string name, CancellationToken cancel) =>
-        HostCommand.RunAsync("systemctl", [.. Scope, "status", "-l", "--no-pager", name], cancel);
+        HostCommand.RunAsync("systemctl", [.. Scope, "status", "-l", "--no-pager", name], HostCommand.JournalDeadline, cancel);
 
-    public IAsyncEnumerable<string> ReadJournalAsync(string name, JournalQuery query, CancellationToken cancel) => HostCommand.ReadLinesAsync(
-        "journalctl",
+    public IAsyncEnumerable<string> ReadJournalAsync(string name, JournalQuery query, CancellationToken cancel) => JournalLines.ReadAsync(
         [
             .. Scope, _options.IsUser ? "--user-unit" : "--unit", name, "--no-pager", "-n", query.Since is null ? query.Lines.ToString(CultureInfo.InvariantCulture) : "all",
             .. query.Since is { } since ? (string[])[string.Create(CultureInfo.InvariantCulture, $"--since=@{since.ToUnixTimeSeconds()}")] : [],
@@ -236,7 +235,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     public static async Task RebootAsync(CancellationToken cancel)
     {
         // The shutdown may end systemctl with a signal before that has answered.
-        if (await HostCommand.RunAsync("systemctl", ["reboot"], cancel) is { ExitCode: > 0 and < 128 } refusal)
+        if (await HostCommand.RunAsync("systemctl", ["reboot"], TimeSpan.FromMinutes(10), cancel) is { ExitCode: > 0 and < 128 } refusal)
         {
             throw new SystemdException($"systemctl reboot ended with {refusal.ExitCode}: {refusal.Text.Trim()}");
         }
@@ -251,7 +250,8 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
             const int MostTries = 5;
             for (int tries = 1; ; tries++)
             {
-                string state = (await HostCommand.RunAsync("systemctl", ["is-system-running"], cancel)).Text.Trim();
+                var answer = await HostCommand.RunAsync("systemctl", ["is-system-running"], TimeSpan.FromMinutes(2), cancel);
+                string state = answer.Text.Trim();
                 if (state is "stopping" or "running" or "degraded" || tries == MostTries)
                 {
                     _isHostStopping = state == "stopping";

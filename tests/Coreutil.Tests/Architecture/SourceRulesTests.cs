@@ -28,6 +28,27 @@ public sealed class SourceRulesTests
         Assert.Empty(offenders);
     }
 
+    // A helper program that hangs would hang its caller, so all others run through Launcher, which demands a deadline.
+    [Fact]
+    public void Only_the_launcher_starts_helper_programs()
+    {
+        string[] starts = ["ProcessStartInfo", "Process.Start(", "new Process(", "ProgramStart.", "PosixSpawn.TryStart("];
+        string[] launcher = ["Launcher.cs", "ProgramStart.cs"];
+        string[] ofUsers =
+        [
+            "ChildProgram.cs", "JournalLines.cs", "LocalCommand.cs", "RunningCommand.cs", "ShellCommand.cs", "SshClient.cs",
+            "WatchPrograms.cs",
+        ];
+        string[] ofUnits = ["Coreutil.DockerAttach/Program.cs", "Spawner.cs"];
+        string[] daemons = ["DetachedProcess.cs", "GuardProcess.cs", "PodmanService.cs", "UnitdClient.cs"];
+        string[] allowed = [.. launcher, .. ofUsers, .. ofUnits, .. daemons];
+
+        var starters = Repository.Sources("src").Where(path => starts.Any(File.ReadAllText(path).Contains))
+            .Select(path => Array.Find(allowed, name => path.EndsWith($"/{name}", StringComparison.Ordinal)) ?? path);
+
+        Assert.Equal(allowed.Order(), starters.Order());
+    }
+
     [Fact]
     public void The_supervisor_does_not_use_the_frameworks_process_class()
     {

@@ -21,6 +21,11 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     private const int BlockSize = 512;
     private const int MostLinks = 40;
 
+    private static readonly TimeSpan _statDeadline = TimeSpan.FromMinutes(10);
+
+    /// <summary>Enough for a copy of many terabytes.</summary>
+    private static readonly TimeSpan _treeDeadline = TimeSpan.FromDays(7);
+
     /// <summary>Returns the directory for the scratch files and earlier copies of some data. It is on the same disk.</summary>
     public static string SideOf(string path) => Path.Combine(Path.GetDirectoryName(path)!, SideName, Path.GetFileName(path));
 
@@ -95,7 +100,7 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         }
 
         // An overlay numbers its directories anew at each mount, so the inode counts only on a file system without times of birth.
-        string[] words = (await RunAsync("stat", "-Lc", "%i %.9W", path)).Split(' ');
+        string[] words = (await StatAsync("-Lc", "%i %.9W", path)).Split(' ');
         var (inode, birth) = (words[0], words[1]);
         return birth.StartsWith('0') ? inode : birth;
     }
@@ -126,7 +131,7 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         bool hasFailed = false;
         try
         {
-            await new Tool("find", time) { NoteError = IsFailure }.StreamAsync(arguments, ReadAsync, cancel);
+            await new Tool("find", _treeDeadline, time) { NoteError = IsFailure }.StreamAsync(arguments, ReadAsync, cancel);
         }
         catch (ToolException failure) when (failure.ExitCode == 1 && !hasFailed)
         {
@@ -135,11 +140,11 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
 
         bool IsFailure(string line) => hasFailed |= !line.EndsWith("No such file or directory", StringComparison.Ordinal);
 
-        async Task ReadAsync(StreamReader output)
+        async Task ReadAsync(StreamReader output, CancellationToken stop)
         {
             byte[] buffer = new byte[32 << 10];
             string rest = "";
-            while (await output.BaseStream.ReadAsync(buffer, cancel) is > 0 and var length)
+            while (await output.BaseStream.ReadAsync(buffer, stop) is > 0 and var length)
             {
                 string[] records = (rest + Encoding.Latin1.GetString(buffer, 0, length)).Split('\0');
                 Array.ForEach(records[..^1], onRecord);
@@ -184,7 +189,7 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         bool isFound = false;
         try
         {
-            await new Tool("find", time).RunAsync(arguments, Note, cancel);
+            await new Tool("find", _treeDeadline, time).RunAsync(arguments, Note, cancel);
         }
         catch (ToolException)
         {
@@ -201,7 +206,7 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     /// <summary>Renames a tree, or copies it to another disk.</summary>
     public async Task MoveAsync(string from, string to)
     {
-        if ((await RunAsync("stat", "-c", "%d", from, Path.GetDirectoryName(to)!)).Split('\n').Distinct().Count() > 1)
+        if ((await StatAsync("-c", "%d", from, Path.GetDirectoryName(to)!)).Split('\n').Distinct().Count() > 1)
         {
             Room.Require(to, (await CountAsync(from)).Allocated);
         }
@@ -231,14 +236,17 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         await RunAsync("rm", ["-rf", "--one-file-system", .. paths]);
     }
 
-    public Task<string> RunAsync(string program, params string[] arguments) => new Tool(program, time).RunAsync(arguments, cancel);
+    public Task<string> RunAsync(string program, params string[] arguments) =>
+        new Tool(program, _treeDeadline, time).RunAsync(arguments, cancel);
+
+    private Task<string> StatAsync(params string[] arguments) => new Tool("stat", _statDeadline, time).RunAsync(arguments, cancel);
 
     private Tool WritingTo(string program, string path) =>
-        new(program, time) { Guard = _ => Room.FindDanger(Path.GetDirectoryName(path)!) };
+        new(program, _treeDeadline, time) { Guard = _ => Room.FindDanger(Path.GetDirectoryName(path)!) };
 
     private async Task RequireOwnAsync(string path)
     {
-        string owner = await RunAsync("stat", "-c", "%u", path);
+        string owner = await StatAsync("-c", "%u", path);
         if (owner != "0" && owner != $"{LibC.GetUser()}")
         {
             throw new IOException($"{path} belongs to the user {owner}, so fleet does not trust it: check it, and give it to root");

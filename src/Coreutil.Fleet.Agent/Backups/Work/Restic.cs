@@ -163,7 +163,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     /// <summary>Reads and checks all content of a snapshot from the store, and keeps none of it.</summary>
     internal Task ReadThroughAsync(DataSnapshot snapshot) => NewTool().StreamAsync(
         ["dump", "--no-lock", "--quiet", "--no-cache", snapshot.Id, "/"],
-        output => output.BaseStream.CopyToAsync(Stream.Null, cancel),
+        (output, stop) => output.BaseStream.CopyToAsync(Stream.Null, stop),
         cancel);
 
     /// <param name="onFile">Gets the path and the length of each regular file.</param>
@@ -240,7 +240,9 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     {
         var last = (Bytes: 0L, Stamp: time.GetTimestamp());
         var errors = Errors = new();
-        return new(Program, time)
+
+        // A first backup over a slow line can take weeks. The guard ends a restic that makes no progress.
+        return new(Program, Deadline: TimeSpan.FromDays(45), time)
         {
             Variables = access.Variables,
             Guard = pid => FindStall(pid) ?? (written is null ? null : Room.FindDanger(written)),

@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using Coreutil.Core.Files;
-using Coreutil.Core.Tasks;
 
 namespace Coreutil.Fleet.Backups.Work;
 
@@ -11,7 +9,7 @@ internal sealed class ToolException(string message, int exitCode) : IOException(
 }
 
 /// <summary>Runs a program of the machine.</summary>
-internal sealed record Tool(string Program, TimeProvider Time)
+internal sealed record Tool(string Program, TimeSpan Deadline, TimeProvider Time)
 {
     private static readonly TimeSpan _guardPause = TimeSpan.FromMilliseconds(50);
 
@@ -32,42 +30,38 @@ internal sealed record Tool(string Program, TimeProvider Time)
 
     /// <param name="onLine">Gets each line of the output.</param>
     public Task RunAsync(IEnumerable<string> arguments, Action<string> onLine, CancellationToken cancel) =>
-        StreamAsync(arguments, output => ReadAsync(output, onLine, cancel), cancel);
+        StreamAsync(arguments, (output, stop) => ReadAsync(output, onLine, stop), cancel);
 
     /// <summary>A failure never waits for the end of the process, which a dead disk can block while a unit is frozen.</summary>
     /// <param name="read">Reads the output to its end.</param>
-    public async Task StreamAsync(IEnumerable<string> arguments, Func<StreamReader, Task> read, CancellationToken cancel)
+    public async Task StreamAsync(IEnumerable<string> arguments, Func<StreamReader, CancellationToken, Task> read, CancellationToken cancel)
     {
-        using var process = Start(arguments);
-        using var output = process.StandardOutput;
-        using var errors = process.StandardError;
         string? said = null;
-        var ended = Task.WhenAll(
-            WriteAsync(process.StandardInput.BaseStream, cancel), read(output), ReadAsync(errors, Note, cancel),
-            process.WaitForExitAsync(cancel));
-        try
+        var launcher = new Launcher(Program, Deadline)
         {
-            while (!ended.IsCompleted)
+            Directory = Directory ?? "/",
+            Variables = Variables.Append(new("LC_ALL", "C")),
+            ReadOutput = read,
+            ReadErrors = (errors, stop) => ReadAsync(errors, Note, stop),
+            Guard = GuardAsync,
+            Remedy = "install it",
+        };
+        var end = await launcher.WithInput(Input).RunAsync(arguments, cancel);
+        if (end.ExitCode != 0)
+        {
+            string message = said is null ? $"{Program} has ended with {end.ExitCode}" : $"{Program} says \"{Explain(said)}\"";
+            throw new ToolException(message, end.ExitCode);
+        }
+
+        async Task GuardAsync(int pid, CancellationToken stop)
+        {
+            for (; ; await Task.Delay(_guardPause, Time, stop))
             {
-                if (Guard(process.Id) is { } reason)
+                if (Guard(pid) is { } reason)
                 {
                     throw new IOException(said is null ? reason : $"{reason} ({Program} says \"{Explain(said)}\")");
                 }
-
-                await Waiting.AnyAsync(Time, _guardPause, cancel, ended);
             }
-
-            await ended;
-        }
-        finally
-        {
-            process.Kill(entireProcessTree: !process.HasExited);
-        }
-
-        if (process.ExitCode != 0)
-        {
-            string message = said is null ? $"{Program} has ended with {process.ExitCode}" : $"{Program} says \"{Explain(said)}\"";
-            throw new ToolException(message, process.ExitCode);
         }
 
         // The first line has the cause, unless restic has only tried again after it.
@@ -93,30 +87,5 @@ internal sealed record Tool(string Program, TimeProvider Time)
         {
             onLine(line);
         }
-    }
-
-    private async Task WriteAsync(Stream input, CancellationToken cancel)
-    {
-        await using (input)
-        {
-            await input.WriteAsync(Input, cancel);
-        }
-    }
-
-    private Process Start(IEnumerable<string> arguments)
-    {
-        var start = new ProcessStartInfo(Program, arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            WorkingDirectory = Directory ?? "/",
-        };
-        foreach (var (name, value) in Variables.Append(new("LC_ALL", "C")))
-        {
-            start.Environment[name] = value;
-        }
-
-        return start.Start(failure => new IOException($"cannot run {Program} ({failure.Message}): install it", failure));
     }
 }

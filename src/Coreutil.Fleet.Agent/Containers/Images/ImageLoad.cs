@@ -99,8 +99,7 @@ public sealed class ImageLoad(string directory, IUploadSource uploads)
 
     private Task LoadAsync(EngineClient client, PinnedImage image, string tag, string[] leftOut, CancellationToken cancel)
     {
-        return client.ForTransfer()
-            .RunAsync(["load", "--quiet"], (process, stop) => WriteAsync(process.StandardInput.BaseStream, stop), cancel);
+        return client.ForTransfer().WriteAsync(["load", "--quiet"], WriteAsync, cancel);
 
         async Task WriteAsync(Stream input, CancellationToken stop)
         {

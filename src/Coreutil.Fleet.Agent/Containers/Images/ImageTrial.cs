@@ -76,7 +76,7 @@ internal sealed class ImageTrial(EngineClient client, string machineId)
         try
         {
             string[] copy = ["cp", $"{_name}:{path}", "-"];
-            await client.RunAsync(copy, (process, stop) => ReadAsync(process.StandardOutput.BaseStream, stop), cancel);
+            await client.ReadAsync(copy, (output, stop) => ReadAsync(output.BaseStream, stop), cancel);
             return entries;
         }
         catch (EngineException failure) when (failure.Message.Contains(path, StringComparison.Ordinal))

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using Coreutil.Core.Files;
-using Coreutil.Core.Portable;
 
 namespace Coreutil.Tests.Core.Files;
 

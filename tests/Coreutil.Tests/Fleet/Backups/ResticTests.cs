@@ -51,8 +51,12 @@ public sealed class ResticTests : IDisposable
     }
 
     [Fact]
-    public async Task A_missing_program_is_named() =>
-        await FailsAsync(new Tool($"{_store.Root}/none", _store.Time).RunAsync([], TestContext.Current.CancellationToken), "install it");
+    public async Task A_missing_program_is_named()
+    {
+        var missing = new Tool($"{_store.Root}/none", Eventually.Timeout, _store.Time);
+
+        await FailsAsync(missing.RunAsync([], TestContext.Current.CancellationToken), "install it");
+    }
 
     private Task UntilMadeAsync(string file) => Eventually.IsTrueAsync(() => File.Exists($"{_store.Root}/{file}"), $"{file} is missing");
 

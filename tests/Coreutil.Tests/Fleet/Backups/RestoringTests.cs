@@ -305,7 +305,7 @@ public sealed class RestoringTests : IDisposable
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "only root can give a file away");
         string link = File.CreateSymbolicLink($"{_store.Root}/link", "db").FullName;
         Directory.CreateDirectory($"{Side}/{DataWork.Staged}");
-        await new Tool("chown", _store.Time).RunAsync(["-h", "1", link, Path.GetDirectoryName(Side)!], Cancel);
+        await new Tool("chown", Eventually.Timeout, _store.Time).RunAsync(["-h", "1", link, Path.GetDirectoryName(Side)!], Cancel);
         var files = new FileTools(_store.Time, Cancel);
 
         await FailsAsync(files.ResolveAsync($"{link}/file"), "belongs to the user 1");

@@ -1,4 +1,6 @@
-namespace Coreutil.Core.Portable;
+using Coreutil.Core.Files;
+
+namespace Coreutil.Core.Terminals;
 
 /// <summary>The client's raw mode of the standard input. The console of .NET would still translate line ends.</summary>
 public sealed class SttyRawMode : IDisposable

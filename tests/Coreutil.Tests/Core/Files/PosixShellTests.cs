@@ -1,6 +1,6 @@
-using Coreutil.Core.Portable;
+using Coreutil.Core.Files;
 
-namespace Coreutil.Tests.Core.Portable;
+namespace Coreutil.Tests.Core.Files;
 
 public sealed class PosixShellTests
 {
