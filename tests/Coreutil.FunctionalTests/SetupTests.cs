@@ -26,6 +26,8 @@ public sealed class SetupTests
         await hosts[0].ShellAsync("ln -s /bin/false /tmp/systemctl");
         Assert.Equal("etcd, fleet and confd run on 10.0.0.1 and start at boot.\n", await hosts[0].ShellAsync("umask 077; cd /tmp; /root/coreutil setup --metadata disk=ssd"));
 
+        // This member is frozen below, and must stay so.
+        await hosts[1].ShellAsync("echo COREUTIL_WATCHDOG_SEC=0 >/etc/default/etcd");
         await JoinAsync(hosts[0], hosts[1..]);
 
         foreach (var host in hosts)

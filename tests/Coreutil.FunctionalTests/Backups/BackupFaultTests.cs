@@ -15,7 +15,7 @@ public sealed class BackupFaultTests
     {
         await using var network = await HostNetwork.StartAsync();
         var host = (await Task.WhenAll(BootAsync(network, 1), StartStoreAsync(network)))[0];
-        await host.TypeAsync(start);
+        await host.TypeAsync($"echo COREUTIL_WATCHDOG_SEC=0 >>/etc/default/fleet; {start}");
         await host.UntilAsync("fleetctl list-machines");
         await host.TypeAsync($"""
             {SetVault}; {WriteCounter("db", "disk/db", "DynamicUser=yes", "BackupPause=5s")}

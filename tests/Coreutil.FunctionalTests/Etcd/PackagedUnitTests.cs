@@ -26,6 +26,41 @@ public sealed class PackagedUnitTests
         }
     }
 
+    // docs/reference/packages.md, "The packaged services".
+    [Fact]
+    public async Task The_watchdog_restarts_a_stopped_daemon_and_spares_other_programs_under_its_unit()
+    {
+        NspawnHost.SkipUnlessPossible();
+        await using var host = await StartHostAsync();
+        await host.ShellAsync("""
+            ip link set lo up; systemctl start etcd fleet
+            printf '[Service]\nExecStart=/bin/sleep 1000\n' >/root/s.service
+            """);
+        await host.UntilAsync("coreutil fleetctl start /root/s.service && systemctl is-active s");
+        string unit = await MainPidAsync("s");
+
+        foreach (var (service, daemon) in ((string, string)[])[("fleet", "fleetd"), ("etcd", "etcd")])
+        {
+            await host.ShellAsync($"systemctl restart {service} && [ ! -e /run/{daemon}.watchdog ]");
+            await host.UntilAsync($"systemctl show -p WatchdogUSec {service} | grep '=1.s'");
+            await host.ShellAsync($"systemctl kill --signal STOP {service}");
+            await host.UntilAsync($"[ -e /run/{daemon}.watchdog ] && systemctl is-active {service} && coreutil fleetctl list-units");
+        }
+
+        Assert.Equal(unit, await MainPidAsync("s"));
+
+        // Like an earlier release, this wrapper feeds no watchdog.
+        await host.ShellAsync("""
+            mkdir /etc/systemd/system/fleet.service.d
+            printf '[Service]\nExecStart=\nExecStart=/bin/sh -c "coreutil fleetd; exit"\n' >/etc/systemd/system/fleet.service.d/own.conf
+            systemctl daemon-reload; systemctl restart fleet
+            """);
+        await host.UntilAsync("coreutil fleetctl list-units");
+        Assert.Equal("0\n", await host.ShellAsync("systemctl show -p WatchdogUSec --value fleet"));
+
+        Task<string> MainPidAsync(string name) => host.ShellAsync($"systemctl show -p MainPID --value {name}");
+    }
+
     // A unit of fleet runs as root. A user who could write the registry would therefore have the rights of root.
     [Fact]
     public async Task Only_root_writes_the_registry_of_fleet_with_any_client_URLs()
