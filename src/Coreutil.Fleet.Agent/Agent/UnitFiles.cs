@@ -10,8 +10,8 @@ using Coreutil.Fleet.Supplies;
 namespace Coreutil.Fleet.Agent;
 
 /// <summary>
-/// Gets all that a unit needs before the agent touches it: its file, its secrets and its downloads. Until then the unit keeps its present
-/// file and continues. Only the agent's loop calls it.
+/// Gets all that a unit needs before the agent touches it: its file, its secrets, its downloads and its data. Until then the unit keeps
+/// its present file and continues. Only the agent's loop calls it.
 /// </summary>
 public sealed class UnitFiles(
     IRegistry registry, LocalUnits units, UnitSupplies supplies, UnitPorts ports, OpenRuns permits, TimeProvider time)
@@ -19,9 +19,12 @@ public sealed class UnitFiles(
     private const int Readers = 32;
     private static readonly TimeSpan _cleanPeriod = TimeSpan.FromHours(1);
 
+    private readonly UnitData _data = new(time);
+
     // The texts that the present pass loads or prepares, by hash. The instances of a template share one.
     private ImmutableDictionary<string, string> _texts = ImmutableDictionary<string, string>.Empty;
     private (HashSet<ApplicationSettings> Needs, Assignment Orders, long Stamp)? _cleaned;
+    private Task _cleaning = Task.CompletedTask;
     private DesiredUnit[] _wanted = [];
 
     /// <summary>Called before a container with data is loaded, with the names of its unit and its volumes.</summary>
@@ -38,7 +41,8 @@ public sealed class UnitFiles(
     public async Task<ImmutableArray<AgentTask>> PostponeAsync(
         ImmutableArray<AgentTask> tasks, Assignment orders, TaskFailures failures, Action wake, CancellationToken cancel)
     {
-        Previews?.Orders = orders;
+        Previews?.Follow(orders);
+        _data.BeginPass();
         if (Data is not null)
         {
             await failures.TryAsync(new("follow the tasks for data"), () => Data.FollowAsync(orders, wake, cancel));
@@ -65,23 +69,31 @@ public sealed class UnitFiles(
         var arriving = tasks.Where(task => task is AgentTask.Load or AgentTask.Start).Select(task => task.UnitName).Except(lacking.Keys);
         foreach (var unit in wanted.IntersectBy(arriving.ToArray(), unit => unit.Name))
         {
-            if (!orders.Copies.IsEmpty && await LacksFilesAsync(unit, cancel))
+            bool hasData = false;
+            async Task AskAsync() => hasData = await HasDataAsync(unit, orders, isLoad: !local.ContainsKey(unit.Name), wake, cancel);
+            await failures.TryAsync(new(nameof(AgentTask.Load), unit.Name), AskAsync, isWhole: false);
+            if (!hasData)
             {
                 lacking[unit.Name] = unit;
             }
         }
 
+        var replaced = loads.Select(load => load.UnitName).Where(local.ContainsKey).ToHashSet(StringComparer.Ordinal);
         var stops =
             from unit in lacking.Values
             where unit.TargetState == TargetState.Loaded && local.GetValueOrDefault(unit.Name) is { IsLaunched: true }
             select AgentTasks.StopOf(unit.Name);
-        var possible = tasks.Where(task => !lacking.ContainsKey(task.UnitName)).Concat(stops);
+        var possible = tasks.Where(task => !lacking.ContainsKey(task.UnitName) && !AwaitsUnload(task)).Concat(stops);
         return [.. possible.Where(task => Data?.IsPaused(task.UnitName) != true)];
+
+        // The data of a preview is prepared only when the earlier file is gone, so the new file follows in a later pass.
+        bool AwaitsUnload(AgentTask task) => Previews is not null && task is not AgentTask.Unload && replaced.Contains(task.UnitName);
     }
 
     /// <summary>Returns the file of a load that was not postponed, as the unit manager gets it.</summary>
-    public async Task<string> PrepareAsync(AgentTask.Load load, CancellationToken cancel)
+    public Task<string> PrepareAsync(AgentTask.Load load, CancellationToken cancel)
     {
+        cancel.ThrowIfCancellationRequested();
         string text = _texts[load.Hash];
         var settings = SettingsOf(load.UnitName, text);
         if (settings.Container is not null && UnitText.ReadRequirements(load.UnitName, UnitText.Read(text)).IsSticky)
@@ -90,31 +102,37 @@ public sealed class UnitFiles(
         }
 
         var paths = supplies.PathsOf(load.UnitName, settings, permits.PermitOf(load.UnitName));
-        await (Previews?.PrepareAsync(UnitPlaces.Of(load.UnitName, text, paths.Container?.Volumes ?? []), cancel) ?? Task.CompletedTask);
         if (settings.ImageVolumes is { Life: VolumeLife.OneRun } nameless && Previews?.IsOfPreview(load.UnitName) == true)
         {
             // The preview's end could not find these volumes.
             settings = settings with { ImageVolumes = nameless with { Life = VolumeLife.Discard } };
         }
 
-        return LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) });
+        return Task.FromResult(LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) }));
     }
 
-    /// <summary>Removes what no unit needs any more.</summary>
+    /// <summary>Removes what no unit needs any more. Downloads go in the background, so the next call throws that failure.</summary>
     public void Clean(Assignment orders)
     {
         var needs = units.Current.Values.Select(unit => unit.Application).Where(settings => settings.HasSupplies).ToHashSet();
         bool isClean = _cleaned is var (before, followed, stamp) && needs.SetEquals(before)
             && ReferenceEquals(followed, orders) && time.GetElapsedTime(stamp) < _cleanPeriod;
-        if (!isClean)
+        var earlier = _cleaning;
+        if (!isClean || earlier.IsFaulted)
         {
-            supplies.Clean(needs);
+            _cleaning = supplies.CleanAsync(needs);
             _cleaned = (needs, orders, time.GetTimestamp());
+        }
+
+        if (earlier.IsFaulted)
+        {
+            earlier.GetAwaiter().GetResult();
         }
     }
 
     /// <inheritdoc cref="UnitSupplies.TellAsync"/>
-    public Task TellAsync(CancellationToken cancel) => supplies.TellAsync(Data?.ListNotes() ?? [], cancel);
+    public Task TellAsync(CancellationToken cancel) =>
+        supplies.TellAsync((Data?.ListNotes() ?? []).UnionBy(_data.Notes, note => note.Key).ToDictionary(), cancel);
 
     private static ApplicationSettings SettingsOf(string name, string text) =>
         ApplicationSettings.Read(name, new(UnitText.Read(text))).Settings;
@@ -130,8 +148,47 @@ public sealed class UnitFiles(
         _wanted = wanted;
     }
 
+    private async Task<bool> HasDataAsync(DesiredUnit unit, Assignment orders, bool isLoad, Action wake, CancellationToken cancel)
+    {
+        var places = isLoad && Previews is not null ? PlacesOf(unit) : null;
+        var request = new UnitData.Request(unit.Name, unit.Hash, orders.Previews.GetValueOrDefault(unit.Name), isLoad);
+        if (!await _data.IsReadyAsync(request, PrepareDataAsync, wake, cancel))
+        {
+            return false;
+        }
+
+        if (places is not null && !Previews!.TryAdmit(places))
+        {
+            wake();
+            return false;
+        }
+
+        return true;
+
+        async Task<SupplyNote?> PrepareDataAsync()
+        {
+            if (Data is not null && !orders.Copies.IsEmpty && await Data.FindLackAsync(unit, FindOwners(unit), cancel) is { } lack)
+            {
+                return lack;
+            }
+
+            if (places is not null)
+            {
+                await Previews!.PrepareAsync(places, cancel);
+            }
+
+            return null;
+        }
+    }
+
+    private UnitPlaces PlacesOf(DesiredUnit unit)
+    {
+        string text = _texts[unit.Hash];
+        return UnitPlaces.Of(unit.Name, text, supplies.VolumesOf(unit.Name, SettingsOf(unit.Name, text)));
+    }
+
     /// <summary>The unit manager also starts the loaded units that a unit needs or wants, so their files count too.</summary>
-    private async Task<bool> LacksFilesAsync(DesiredUnit unit, CancellationToken cancel)
+    private (string Unit, IEnumerable<NamedData> Data)[] FindOwners(DesiredUnit unit)
     {
         var local = units.Current;
         if (_texts.TryGetValue(unit.Hash, out string? text))
@@ -140,15 +197,10 @@ public sealed class UnitFiles(
         }
 
         var pulled = unit.TargetState == TargetState.Launched ? Dependents.NeedsOf(unit.Name, StartedBy) : [];
-        foreach (string owner in pulled.Where(name => local.GetValueOrDefault(name) is { IsStarted: false }).Prepend(unit.Name))
-        {
-            if (Data is not null && await Data.LacksFilesAsync(unit, owner, cancel))
-            {
-                return true;
-            }
-        }
+        var owners = pulled.Where(name => local.GetValueOrDefault(name) is { IsStarted: false }).Prepend(unit.Name);
+        return [.. owners.Select(name => (name, DataOf(name)))];
 
-        return false;
+        IEnumerable<NamedData> DataOf(string name) => local.TryGetValue(name, out var one) ? one.Data : [];
 
         ImmutableArray<string> StartedBy(string name) => local.TryGetValue(name, out var one) ? [.. one.Needs, .. one.Wants] : [];
     }

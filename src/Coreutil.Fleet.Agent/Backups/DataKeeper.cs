@@ -18,6 +18,7 @@ public sealed class DataKeeper(
     private readonly ConcurrentDictionary<Preparation, Work> _works = [];
     private readonly ConcurrentDictionary<string, long> _seenPaused = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SupplyNote> _refusals = new(StringComparer.Ordinal);
+    private readonly BackgroundWork<string, Task> _endings = new(time);
     private bool _hasStrays = true;
 
     public required VanishGuard Guard { get; init; }
@@ -30,7 +31,7 @@ public sealed class DataKeeper(
         var notes = new Dictionary<string, SupplyNote>(_refusals.Concat(Found.Notes), StringComparer.Ordinal);
         foreach (var (order, work) in _works)
         {
-            if (work.Answer is { } answer)
+            if (work is { Answer: { } answer, Stop.IsCancellationRequested: false })
             {
                 notes[order.Name] = answer;
             }
@@ -70,19 +71,23 @@ public sealed class DataKeeper(
         return true;
     }
 
-    /// <summary>Like <see cref="Bars"/>, for a unit that is about to be loaded or started although its files have vanished.</summary>
-    /// <param name="owner">The unit itself, or one that its start would pull up.</param>
-    public async Task<bool> LacksFilesAsync(DesiredUnit unit, string owner, CancellationToken cancel)
+    /// <summary>Returns why a unit must not be loaded or started, if files have vanished. It may take long, and changes nothing.</summary>
+    /// <param name="owners">The unit itself, and those that its start would pull up.</param>
+    public async Task<SupplyNote?> FindLackAsync(
+        DesiredUnit unit, (string Unit, IEnumerable<NamedData> Data)[] owners, CancellationToken cancel)
     {
-        if (await Guard.FindVanishedAsync(owner, cancel) is not { } copy)
+        await Task.WhenAll(owners.Select(owner => Found.WaitAsync(owner.Unit, owner.Data)));
+        foreach (var (owner, _) in owners)
         {
-            return false;
+            if (await Guard.FindVanishedAsync(owner, cancel) is { } copy)
+            {
+                string reason = $"waits for its data {copy.Data}, which has vanished from its machine";
+                string text = owner == unit.Name ? reason : $"needs {owner}, which {reason}";
+                return new(unit.Hash, text, IsFinal: true) { Vanished = copy };
+            }
         }
 
-        string reason = $"waits for its data {copy.Data}, which has vanished from its machine";
-        string text = owner == unit.Name ? reason : $"needs {owner}, which {reason}";
-        _refusals[unit.Name] = new(unit.Hash, text, IsFinal: true) { Vanished = copy };
-        return true;
+        return null;
     }
 
     /// <summary>Ends the work that is no longer wanted, and only then begins new work, which may concern the same files.</summary>
@@ -93,27 +98,49 @@ public sealed class DataKeeper(
         Guard.Follow(assignment.Copies.Where(copy => !copy.IsFirst));
         await Found.FollowAsync(assignment.Copies.Where(copy => copy.IsFirst), data => FindWriters([data]) is not [], cancel);
         Preparation[] orders = [.. assignment.Preparations.Where(order => order.Task is not null)];
-        foreach (var (order, work) in _works.Where(work => !orders.Contains(work.Key)))
+        _endings.BeginPass();
+        while (_hasStrays || _works.Keys.Except(orders).Any())
         {
-            work.Stop.Cancel();
-            await work.Running.EndAsync();
-            work.Stop.Dispose();
-            _works.TryRemove(order, out _);
             _hasStrays = true;
+            if (await _endings.TryTakeAsync("unwanted work", () => EndOthersAsync(orders, cancel), wake, cancel) is not { } ended)
+            {
+                return;
+            }
+
+            await ended;
+            _hasStrays = false;
         }
 
         // An exception here is a bug.
         await Task.WhenAll(_works.Values.Select(work => work.Running).Where(running => running.IsFaulted));
-        if (_hasStrays)
-        {
-            await worker.KeepAsync(orders.Select(order => order.Task!), cancel);
-            _hasStrays = false;
-        }
-
         foreach (var order in orders.Where(order => !_works.ContainsKey(order) && !AwaitsStop(order.Task!)))
         {
             var work = _works[order] = new(FindWriters(order.Task!.Data), CancellationTokenSource.CreateLinkedTokenSource(cancel));
             work.Running = AnswerAsync(order, work, wake);
+        }
+    }
+
+    /// <summary>The work stays listed until its unit has stopped, because its writers are frozen until then.</summary>
+    private async Task EndOthersAsync(Preparation[] orders, CancellationToken cancel)
+    {
+        var unwanted = _works.Where(work => !orders.Contains(work.Key)).ToArray();
+        try
+        {
+            foreach (var (_, work) in unwanted)
+            {
+                work.Stop.Cancel();
+                await work.Running.EndAsync();
+            }
+
+            await worker.KeepAsync(orders.Select(order => order.Task!), cancel);
+        }
+        finally
+        {
+            foreach (var (order, work) in unwanted)
+            {
+                _works.TryRemove(order, out _);
+                work.Stop.Dispose();
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Backups;
@@ -10,27 +11,38 @@ namespace Coreutil.Fleet.Backups;
 /// </summary>
 public sealed class FoundFiles(IDataWorker worker, string directory)
 {
-    private Dictionary<RecordedCopy, bool> _hadFiles = [];
+    private readonly DataLooks _looks = new(worker);
+    private Dictionary<RecordedCopy, Task<bool>> _hadFiles = [];
 
     /// <summary>The answers by their names. No unit's name has a comma.</summary>
     public IEnumerable<KeyValuePair<string, SupplyNote>> Notes =>
         from copy in _hadFiles.Keys
-        where _hadFiles[copy]
+        where _hadFiles[copy] is { IsCompletedSuccessfully: true, Result: true }
         let note = new SupplyNote(Hash: "", "has found files", IsFinal: false) { Found = copy }
         select KeyValuePair.Create($"{copy.Unit},{UnitText.HashOf(copy.Data)}", note);
 
-    /// <summary>Call it before the units of the assignment are loaded.</summary>
+    /// <summary>Begins the looks at new copies. It throws the failure of an earlier look once.</summary>
     /// <param name="hasWriter">True if a loaded unit names the data, so that the files may be its own.</param>
     public async Task FollowAsync(IEnumerable<RecordedCopy> copies, Func<string, bool> hasWriter, CancellationToken cancel)
     {
-        var answers = new Dictionary<RecordedCopy, bool>();
-        foreach (var copy in copies)
+        _hadFiles = copies.Distinct()
+            .ToDictionary(copy => copy, copy => _hadFiles.GetValueOrDefault(copy) ?? LookAsync(copy, hasWriter(copy.Data), cancel));
+        if (_hadFiles.FirstOrDefault(look => look.Value.IsFaulted) is ({ } failed, var failure))
         {
             // A look that fails counts as "no files", because the unit starts all the same.
-            answers[copy] = _hadFiles.TryAdd(copy, false) ? await LookAsync(copy, hasWriter(copy.Data), cancel) : _hadFiles[copy];
+            _hadFiles[failed] = Task.FromResult(false);
+            await failure;
         }
+    }
 
-        _hadFiles = answers;
+    /// <summary>Ends with the looks at a unit's data. The unit must not be loaded before.</summary>
+    public Task WaitAsync(string unit, IEnumerable<NamedData> data)
+    {
+        var looks =
+            from look in _hadFiles
+            where look.Key.Unit == unit || data.Any(one => one.Place.Overlaps(DataPlace.Parse(look.Key.Data)))
+            select look.Value;
+        return Task.WhenAll(looks).EndAsync();
     }
 
     private async Task<bool> LookAsync(RecordedCopy copy, bool hasWriter, CancellationToken cancel)
@@ -41,7 +53,7 @@ public sealed class FoundFiles(IDataWorker worker, string directory)
             return answer == bool.TrueString;
         }
 
-        bool hasFiles = !hasWriter && await worker.LookAsync(DataPlace.Parse(copy.Data), cancel) is { HasFiles: true };
+        bool hasFiles = !hasWriter && await _looks.LookAsync(copy.Data, cancel) is { HasFiles: true };
         Directory.CreateDirectory(directory);
         AtomicFile.WriteAllText(path, $"{copy.Stamp} {hasFiles}");
         return hasFiles;

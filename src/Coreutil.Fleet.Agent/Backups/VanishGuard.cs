@@ -15,6 +15,8 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     private const string Running = "running";
     private const string Filled = "filled";
 
+    private readonly DataLooks _looks = new(worker);
+
     // For each copy: whether its unit was up at the last note.
     private readonly ConcurrentDictionary<RecordedCopy, bool> _noted = [];
     private volatile ILookup<string, RecordedCopy> _copies = Array.Empty<RecordedCopy>().ToLookup(copy => copy.Unit);
@@ -27,7 +29,7 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     {
         foreach (var copy in _copies[unit].Where(copy => File.Exists(PathOf(copy.Data))))
         {
-            if (await worker.LookAsync(DataPlace.Parse(copy.Data), cancel) is { } sight && HasVanished(copy, sight))
+            if (await _looks.LookAsync(copy.Data, cancel) is { } sight && HasVanished(copy, sight))
             {
                 return copy;
             }

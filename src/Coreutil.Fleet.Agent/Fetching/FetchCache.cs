@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Fetching;
@@ -13,6 +14,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
 
     private readonly string _directory = Path.TrimEndingDirectorySeparator(directory);
     private readonly SharedWork _shared = new();
+    private readonly Turns _cleanings = new();
 
     // The lock guards the held entries and each change of an entry's name. A held entry is listed once for each holder.
     private readonly Lock _lock = new();
@@ -52,12 +54,12 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
 
     /// <summary>Removes leftovers, old entries and what exceeds the limit, but nothing that is in use or being provided.</summary>
     /// <exception cref="FetchException">The disk refused a step. The next call continues.</exception>
-    public void Clean(IEnumerable<ImmutableArray<FetchItem>> inUse)
+    public async Task CleanAsync(IEnumerable<ImmutableArray<FetchItem>> inUse)
     {
         var needed = NoteUses(inUse);
         lock (_lock)
         {
-            _needed = [.. needed];
+            _needed = needed;
         }
 
         if (!Directory.Exists(_directory))
@@ -65,11 +67,11 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
             return;
         }
 
+        using var turn = await _cleanings.TakeAsync(CancellationToken.None);
         try
         {
-            // An earlier release has made the directory readable for all.
-            Disk.ForbidListing(_directory);
-            RemoveSurplus(needed);
+            // The removal of a large tree takes minutes, for which the caller need not wait.
+            await Task.Run(RemoveSurplus);
         }
         catch (Exception failure) when (Disk.IsFailure(failure))
         {
@@ -257,8 +259,10 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         return needed;
     }
 
-    private void RemoveSurplus(HashSet<CacheEntry> needed)
+    private void RemoveSurplus()
     {
+        // An earlier release has made the directory readable for all.
+        Disk.ForbidListing(_directory);
         var complete = new List<(CacheEntry Entry, ulong Size, DateTimeOffset LastUse)>();
         var leftovers = new List<CacheEntry>();
         lock (_lock)
@@ -269,7 +273,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
                 {
                     complete.Add((entry, entry.ReadSize(), entry.LastUse));
                 }
-                else if (!needed.Contains(entry) && !_held.Contains(entry))
+                else if (!IsWanted(entry))
                 {
                     leftovers.Add(entry);
                 }
@@ -283,12 +287,15 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         foreach (var (entry, size, lastUse) in complete.OrderBy(found => found.Entry.IsTree).ThenBy(found => found.LastUse))
         {
             bool isSurplus = total > limit || time.GetUtcNow() - lastUse >= _maxAge;
-            if (isSurplus && !needed.Contains(entry) && Remove(entry, mayBeHeld: false, lastUse))
+            if (isSurplus && Remove(entry, mayBeHeld: false, lastUse))
             {
                 total -= size;
             }
         }
     }
+
+    /// <summary>The caller holds the lock.</summary>
+    private bool IsWanted(CacheEntry entry) => _held.Contains(entry) || _needed?.Contains(entry) == true;
 
     /// <param name="lastUse">If given, an entry stays that was used since.</param>
     private bool Remove(CacheEntry entry, bool mayBeHeld, DateTimeOffset? lastUse = null)
@@ -297,7 +304,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         using var held = new Hold(this, [work]);
         lock (_lock)
         {
-            bool isWanted = (!mayBeHeld && _held.Contains(entry)) || (lastUse is not null && entry.LastUse != lastUse);
+            bool isWanted = (!mayBeHeld && IsWanted(entry)) || (lastUse is not null && entry.LastUse != lastUse);
             if (isWanted || !Directory.Exists(entry.Location))
             {
                 return false;
@@ -325,7 +332,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         return true;
     }
 
-    /// <summary>Keeps <see cref="Clean"/> away from entries until it is disposed.</summary>
+    /// <summary>Keeps <see cref="CleanAsync"/> away from entries until it is disposed.</summary>
     private sealed class Hold : IDisposable
     {
         private readonly FetchCache _cache;

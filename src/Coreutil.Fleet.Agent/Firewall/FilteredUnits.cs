@@ -40,7 +40,6 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
     /// <summary>The agent of a new fleetd names no units while the store does not answer, so the unit manager is asked for them.</summary>
     public async Task<ImmutableSortedDictionary<string, LocalUnit>> ReadAsync(CancellationToken cancel)
     {
-        await ForgetEndedAsync(cancel);
         var texts = _isComplete ? null : await manager.ReadLoadedUnitsAsync(cancel);
         lock (_lock)
         {
@@ -73,10 +72,8 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
         return seen;
     }
 
-    private static bool HasOwnCommands(LocalUnit unit) =>
-        unit is { Service.EndpointPort: not null, Application.Container: null, Container: not null };
-
-    private async Task ForgetEndedAsync(CancellationToken cancel)
+    /// <summary>It asks the container engine, which may hang, so no load waits for it.</summary>
+    public async Task ForgetEndedAsync(CancellationToken cancel)
     {
         foreach (var (name, unit) in _unloaded)
         {
@@ -90,6 +87,9 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
             }
         }
     }
+
+    private static bool HasOwnCommands(LocalUnit unit) =>
+        unit is { Service.EndpointPort: not null, Application.Container: null, Container: not null };
 
     private async Task<bool> HasEndedAsync(ContainerReference container, CancellationToken cancel)
     {

@@ -25,12 +25,16 @@ public sealed partial class PortFilter(
     /// <summary>A shorter failure of nft is not published, because the engine would then move the running units away.</summary>
     private static readonly TimeSpan _grace = TimeSpan.FromSeconds(30);
 
+    /// <summary>nft hangs if a pass takes this long. The agent's other units must then not wait for it again and again.</summary>
+    private static readonly TimeSpan _hang = TimeSpan.FromSeconds(5);
+
     private readonly Turns _turns = new();
     private readonly KernelFilter _kernel = new(nft, TableOf(roster.Own));
     private FilterRecord? _record = FilterRecord.Read(config.StateDirectory);
     private bool _mayHaveTable = FilterRecord.IsIn(config.StateDirectory);
     private bool _hasPassedTrial;
     private long? _failingSince;
+    private volatile string? _slowFailure;
     private string? _savedScript;
     private (object Units, UnitPort[] Ports, int[] Public)? _ports;
 
@@ -48,6 +52,11 @@ public sealed partial class PortFilter(
         {
             var changed = roster.Changed;
             await PassAsync(cancel);
+            if (_record is not null)
+            {
+                await filtered.ForgetEndedAsync(cancel);
+            }
+
             await Waiting.AnyAsync(time, _record is null ? _slowPeriod : _period, cancel, changed);
         }
     }
@@ -67,7 +76,7 @@ public sealed partial class PortFilter(
         }
 
         bool isOn = roster.Current.PrivatePorts?.IsOn ?? (_record is not null);
-        if (isOn && await PassAsync(cancel) is { } error)
+        if (isOn && (_slowFailure ?? await PassAsync(cancel)) is { } error)
         {
             throw new IOException($"its Port= cannot be closed, as --private-ports demands: {error}");
         }
@@ -106,6 +115,7 @@ public sealed partial class PortFilter(
     private async Task<string?> PassAsync(CancellationToken cancel)
     {
         using var turn = await _turns.TakeAsync(cancel);
+        long started = time.GetTimestamp();
         try
         {
             var known = roster.FirstReading.IsCompleted ? roster.Current : null;
@@ -122,11 +132,12 @@ public sealed partial class PortFilter(
                 Publish(new(obstacle, Source: FindSource()));
             }
 
-            _failingSince = null;
+            (_failingSince, _slowFailure) = (null, null);
             return null;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
+            _slowFailure = time.GetElapsedTime(started) >= _hang ? failure.Message : null;
             NoteFailure(failure.Message);
             return failure.Message;
         }

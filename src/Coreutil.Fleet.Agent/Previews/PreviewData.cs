@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
@@ -11,7 +12,7 @@ namespace Coreutil.Fleet.Previews;
 /// <summary>
 /// Deletes the data that a <see cref="Preview"/> alone has created and used on this machine. The machine creates that data itself before
 /// it loads a unit, and notes a claim. The load of any other unit with that data drops the claim for good. Each doubt therefore ends with
-/// data that stays.
+/// data that stays. Each place has its own lock, so a hung engine or a slow deletion delays only the units with that data.
 /// </summary>
 /// <param name="path">The file with a line for each claim.</param>
 public sealed partial class PreviewData(
@@ -22,10 +23,23 @@ public sealed partial class PreviewData(
     /// <summary>Without claims, only a restored registry or a lost disk can leave a key of this machine.</summary>
     private static readonly TimeSpan _idlePause = TimeSpan.FromMinutes(30);
 
-    private readonly Turns _turns = new();
-    private bool _mayHaveKeys = File.Exists(path);
+    private readonly PlaceLocks _locks = new();
 
-    private DataClaim[] _claims =
+    // Directories may share a new parent, so they are created one at a time.
+    private readonly Turns _directoryTurns = new();
+
+    private readonly Turns _keyTurns = new();
+    private readonly Lock _saving = new();
+
+    // The previews that need their key although they have no claim yet.
+    private ImmutableList<string> _claiming = [];
+    private int _keysSet;
+    private volatile bool _mayHaveKeys = File.Exists(path);
+
+    // The units that the agent's present pass is about to load.
+    private ImmutableList<UnitPlaces> _admitted = [];
+
+    private volatile DataClaim[] _claims =
     [
         .. from line in File.Exists(path) ? File.ReadAllLines(path) : []
            let words = line.Split(' ', 4)
@@ -39,33 +53,52 @@ public sealed partial class PreviewData(
     public required Action<DataPlace> OnDeleted { get; init; }
 
     /// <summary>The orders that the agent follows. Null until it has read its units.</summary>
-    public Assignment? Orders { get; set; }
+    public Assignment? Orders { get; internal set; }
 
     public bool IsOfPreview(string unit) => Orders?.Previews.ContainsKey(unit) == true;
 
-    /// <summary>Must succeed before a unit is loaded.</summary>
+    /// <summary>Call it at the beginning of each pass of the agent.</summary>
+    public void Follow(Assignment orders)
+    {
+        Orders = orders;
+        _admitted = [];
+    }
+
+    /// <summary>Must succeed before a unit is loaded. It takes as long as the engine or the disk does.</summary>
     public async Task PrepareAsync(UnitPlaces unit, CancellationToken cancel)
     {
         string? id = Orders?.Previews.GetValueOrDefault(unit.Unit);
-        if (id is null && !_claims.Any(claim => unit.Uses(claim.Place)))
+        await _locks.WaitAsync(unit.Used, cancel);
+        foreach (var claim in FindRivals(unit))
+        {
+            await _locks.RunAsync(claim.Place, () => ReleaseAsync(claim, unit.Unit, cancel), cancel);
+        }
+
+        if (id is null || FindPreview(await ReadAsync(cancel), id) is not { } preview)
         {
             return;
         }
 
-        using var turn = await _turns.TakeAsync(cancel);
-        var previews = await ReadAsync(cancel);
-        foreach (var claim in _claims.Where(claim => claim.Preview != id && unit.Uses(claim.Place)))
+        if (!preview.IsActive)
         {
-            // A machine that returns may get the next application of this name at once, which must not find the old files.
-            bool isDue = FindPreview(previews, claim.Preview) is { IsActive: false };
-            await (isDue ? DeleteAsync(claim, cancel) : Task.CompletedTask);
-            Drop(claim, $"stays, because {unit.Unit} uses it");
+            throw new InvalidDataException("its preview has ended");
         }
 
-        if (id is not null && FindPreview(previews, id) is { } preview)
+        foreach (var place in unit.Created.Where(place => !IsClaimed(place)))
         {
-            await ClaimAsync(unit, preview.IsActive ? id : throw new InvalidDataException("its preview has ended"), cancel);
+            await _locks.RunAsync(place, () => ClaimAsync(unit.Unit, place, id, cancel), cancel);
         }
+    }
+
+    /// <summary>
+    /// Returns false if other work has touched the data since <see cref="PrepareAsync"/>, which must then run again. Otherwise the unit
+    /// counts as loaded for this pass.
+    /// </summary>
+    public bool TryAdmit(UnitPlaces unit)
+    {
+        // A claim takes its lock first and then looks for users, so one of the two sides always sees the other.
+        ImmutableInterlocked.Update(ref _admitted, admitted => admitted.Add(unit));
+        return !_locks.IsAnyHeld(unit.Used) && FindRivals(unit).Length == 0;
     }
 
     public async Task RunAsync(CancellationToken cancel)
@@ -80,49 +113,106 @@ public sealed partial class PreviewData(
 
     internal async Task SweepAsync(CancellationToken cancel)
     {
-        using var turn = await _turns.TakeAsync(cancel);
+        // The preview of a later claim may be missing from this reading.
+        var claims = _claims;
+        int keysBefore = _keysSet;
         var previews = await ReadAsync(cancel);
-        foreach (var claim in _claims.Where(claim => FindPreview(previews, claim.Preview) is null))
+        foreach (var claim in claims.Where(claim => FindPreview(previews, claim.Preview) is null))
         {
             Drop(claim, "stays, because its application is no preview any more");
         }
 
-        foreach (var claim in _claims.Where(claim => FindPreview(previews, claim.Preview) is { IsActive: false }))
+        foreach (var claim in claims.Where(claim => FindPreview(previews, claim.Preview) is { IsActive: false }))
         {
             string key = layout.PreviewHolder(claim.Preview, machineId);
             string? failure = null;
-            await ExpectedFailure.TryAsync(DeleteAsync(claim, cancel), reason => failure = reason);
+            var deletion = _locks.RunAsync(claim.Place, () => DeleteIfEndedAsync(claim, cancel), cancel);
+            await ExpectedFailure.TryAsync(deletion, reason => failure = reason);
             if (failure is not null && string.IsNullOrEmpty(previews.GetValueOrDefault(key)))
             {
                 await keys.SetAsync(key, failure, new(), cancel);
             }
         }
 
-        var needed = _claims.Select(claim => layout.PreviewHolder(claim.Preview, machineId));
+        using var turn = await _keyTurns.TakeAsync(cancel);
+        string[] held = [.. _claiming, .. _claims.Select(claim => claim.Preview)];
+        var needed = held.Select(id => layout.PreviewHolder(id, machineId));
+
+        // A key that was set after the first reading is left to the next sweep.
+        bool hasNewKeys = _keysSet != keysBefore;
         foreach (string key in previews.Keys.Where(key => key.EndsWith($"/holders/{machineId}", StringComparison.Ordinal)).Except(needed))
         {
             await keys.DeleteIfPresentAsync(key, cancel);
         }
 
-        _mayHaveKeys = _claims.Length > 0;
+        _mayHaveKeys = held.Length > 0 || hasNewKeys;
     }
 
     [LoggerMessage(220, LogLevel.Information, "The data {Place} of a preview {Outcome}")]
     private static partial void LogOutcome(ILogger log, DataPlace place, string outcome);
 
-    private async Task ClaimAsync(UnitPlaces unit, string id, CancellationToken cancel)
+    private bool IsClaimed(DataPlace place) => _claims.Any(claim => claim.Place == place);
+
+    /// <summary>Returns the claims of other previews on the unit's data.</summary>
+    private DataClaim[] FindRivals(UnitPlaces unit)
     {
-        foreach (var place in unit.Created.Except(_claims.Select(claim => claim.Place)))
+        string? id = Orders?.Previews.GetValueOrDefault(unit.Unit);
+        return Array.FindAll(_claims, claim => claim.Preview != id && unit.Uses(claim.Place));
+    }
+
+    /// <summary>A machine that returns may get the next application of this name at once, which must not find the old files.</summary>
+    private async Task ReleaseAsync(DataClaim claim, string user, CancellationToken cancel)
+    {
+        await DeleteIfEndedAsync(claim, cancel);
+        Drop(claim, $"stays, because {user} uses it");
+    }
+
+    private async Task ClaimAsync(string unit, DataPlace place, string id, CancellationToken cancel)
+    {
+        if (IsClaimed(place))
+        {
+            return;
+        }
+
+        ImmutableInterlocked.Update(ref _claiming, claiming => claiming.Add(id));
+        try
         {
             // The key comes first, because it keeps the preview's record for this machine.
-            _mayHaveKeys = true;
-            await keys.SetAsync(layout.PreviewHolder(id, machineId), "", new(), cancel);
-            bool isShared = ListLoaded().Any(other => other.Uses(place) && IsForeign(other.Unit, id));
+            await SetKeyAsync(id, cancel);
+            using var turn = place.Kind == DataKind.Volume ? null : await _directoryTurns.TakeAsync(cancel);
+            bool isShared = Volatile.Read(ref _admitted).Concat(ListLoaded()).Any(other => other.Uses(place) && IsForeign(other.Unit, id));
             if (!isShared && await places.CreateAsync(place, id, cancel) is { } identity)
             {
                 // The latest claim is deleted first, because an earlier one may have made its parent.
-                Save([new(id, identity, unit.Unit, place), .. _claims]);
+                Save(claims => [new(id, identity, unit, place), .. claims]);
             }
+        }
+        finally
+        {
+            ImmutableInterlocked.Update(ref _claiming, claiming => claiming.Remove(id));
+        }
+    }
+
+    private async Task SetKeyAsync(string id, CancellationToken cancel)
+    {
+        using var turn = await _keyTurns.TakeAsync(cancel);
+        _mayHaveKeys = true;
+        try
+        {
+            await keys.SetAsync(layout.PreviewHolder(id, machineId), "", new(), cancel);
+        }
+        finally
+        {
+            _keysSet++;
+        }
+    }
+
+    /// <summary>It looks at the claim and the preview again, because the wait for the lock may have been long.</summary>
+    private async Task DeleteIfEndedAsync(DataClaim claim, CancellationToken cancel)
+    {
+        if (_claims.Contains(claim) && FindPreview(await ReadAsync(cancel), claim.Preview) is { IsActive: false })
+        {
+            await DeleteAsync(claim, cancel);
         }
     }
 
@@ -152,15 +242,19 @@ public sealed partial class PreviewData(
     {
         if (_claims.Contains(claim))
         {
-            Save([.. _claims.Except([claim])]);
+            Save(claims => [.. claims.Except([claim])]);
             LogOutcome(log, claim.Place, outcome);
         }
     }
 
-    private void Save(DataClaim[] claims)
+    private void Save(Func<DataClaim[], DataClaim[]> change)
     {
-        AtomicFile.WriteAllText(path, string.Concat(claims.Select(one => $"{one.Preview} {one.Identity} {one.Unit} {one.Place}\n")));
-        _claims = claims;
+        lock (_saving)
+        {
+            var claims = change(_claims);
+            AtomicFile.WriteAllText(path, string.Concat(claims.Select(one => $"{one.Preview} {one.Identity} {one.Unit} {one.Place}\n")));
+            _claims = claims;
+        }
     }
 
     private async Task<Dictionary<string, string?>> ReadAsync(CancellationToken cancel) =>

@@ -99,13 +99,13 @@ public sealed partial class UnitSupplies(
     public void Keep(IReadOnlySet<string> names) => Array.ForEach([.. _supplies.Keys.Where(name => !names.Contains(name))], Forget);
 
     /// <summary>Removes the secrets that neither these units nor the requested ones need, and makes room in the cache.</summary>
-    public void Clean(IEnumerable<ApplicationSettings> loaded)
+    public Task CleanAsync(IEnumerable<ApplicationSettings> loaded)
     {
         ApplicationSettings[] needs = [.. loaded.Concat(_supplies.Values.Select(supply => supply.Needs)).Where(unit => unit.HasSupplies)];
         Ports?.Keep(needs.SelectMany(unit => unit.Connections));
         Images?.Uses.Keep(needs);
         credentials.Keep(needs);
-        cache.Clean(needs.Select(unit => unit.Fetches).Where(items => !items.IsEmpty));
+        return cache.CleanAsync(needs.Select(unit => unit.Fetches).Where(items => !items.IsEmpty));
     }
 
     /// <param name="name">A unit for which <see cref="Request"/> has returned true, if it has supplies.</param>
@@ -119,6 +119,10 @@ public sealed partial class UnitSupplies(
         CanProtectDownloads = needs is { Fetches.IsEmpty: false, Container: null } && DownloadProtection.CanMount(),
         Container = ContainerOf(name, needs),
     };
+
+    /// <inheritdoc cref="LastingVolumes.Choose(string, ApplicationSettings, string[])"/>
+    public string[] VolumesOf(string name, ApplicationSettings needs) =>
+        Images?.Volumes.Choose(name, needs, _supplies.GetValueOrDefault(name)?.Image?.Volumes ?? []) ?? [];
 
     /// <summary>Brings the notes in the registry up to date.</summary>
     /// <param name="ofData">Further notes by their names, which go before those about supplies.</param>
@@ -160,7 +164,7 @@ public sealed partial class UnitSupplies(
         {
             Image = image,
             AttachProgram = Images.Engine.ProvideAttachProgram(),
-            Volumes = Images.Volumes.Choose(name, needs, image.Volumes),
+            Volumes = VolumesOf(name, needs),
         };
     }
 

@@ -20,6 +20,16 @@ public sealed class PreviewTests
           'ExecStart=/bin/sh -c "ln -sf /srv $STATE_DIRECTORY/ && exec sleep 9999"' [X-Fleet] MachineMetadata=role=worker >plain.service
         """;
 
+    private const string OtherPreview = """
+        mkdir /other; printf '%s\n' [Service] StateDirectory=@APP@ 'ExecStart=/bin/sleep 9999' \
+          [X-Fleet] MachineMetadata=role=worker >/other/own.service
+        """;
+
+    private const string HangingRemoval = """
+        printf '%s\n' '#!/bin/sh' 'touch /run/removing; while [ -e /run/removing ]; do sleep 0.1; done; exec /bin/rm "$@"' |
+          install /dev/stdin /usr/local/bin/rm
+        """;
+
     private const string AllKeys = "etcdctl ls --recursive /_coreos.com/fleet";
 
     // The departures expire by themselves, and the other keys are rings or caches.
@@ -42,7 +52,14 @@ public sealed class PreviewTests
         await member.UntilAsync("test ! -s /var/lib/fleet/previews");
         await member.ShellAsync($"docker rm -v $(docker ps -aq) && docker volume rm old-web \"$({OwnVolume})\"");
         await member.ShellAsync("find /var/lib/fleet -name '*.seen' -delete");
-        await worker.ShellAsync("umount /var/cache/old/disk");
+
+        // While the deletion hangs, the machine still loads another preview, and starts and stops its unit.
+        await worker.ShellAsync($"{HangingRemoval}; umount /var/cache/old/disk");
+        await worker.UntilAsync("test -e /run/removing");
+        await member.ShellAsync($"{OtherPreview}; fleetctl deploy --wait 0s --app pr-2 --expire 1h /other");
+        await member.ShellAsync("fleetctl stop pr-2-own");
+        await worker.ShellAsync("unlink /usr/local/bin/rm; unlink /run/removing");
+        await member.ShellAsync("fleetctl destroy --app pr-2");
         await worker.UntilAsync("! ls -d /var/cache/private/old && ! ls -d /var/cache/old");
 
         await member.ShellAsync($"{Deploy("pr-1", "1h")} && fleetctl secret list | grep acme-cert.pr-1 && fleetctl run --app pr-1 job");

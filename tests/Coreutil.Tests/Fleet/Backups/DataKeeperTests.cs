@@ -2,6 +2,7 @@ using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.SketchedCluster;
@@ -15,6 +16,7 @@ public sealed class DataKeeperTests : IDisposable
     private readonly List<(string Unit, IEnumerable<NamedData> Data)> _loaded = [];
     private readonly SteppedTime _time = new();
     private readonly Worker _worker = new();
+    private readonly TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CopyBars _bars;
     private readonly DataKeeper _keeper;
 
@@ -101,6 +103,28 @@ public sealed class DataKeeperTests : IDisposable
         Assert.Single(_keeper.ListNotes());
     }
 
+    [Fact]
+    public async Task Work_that_is_slow_to_end_delays_no_pass_but_its_frozen_writers_and_new_work()
+    {
+        var ending = new TaskCompletionSource();
+        Load("state:db", isWritable: true);
+        _worker.HasFrozen = true;
+        await OrderAsync(DataAction.Backup);
+        _worker.Ending = ending.Task;
+
+        var pass = FollowAsync(OrderOf(DataAction.Discard));
+        await _time.PassAsync(TimeSpan.FromSeconds(1));
+        await pass.Soon();
+        await FollowAsync(OrderOf(DataAction.Discard)).Soon();
+        Assert.True(_keeper.IsPaused("user.service"));
+        Assert.Empty(_keeper.ListNotes());
+
+        ending.SetResult();
+        await _woken.Task.Soon();
+        await OrderAsync(DataAction.Discard);
+        Assert.Equal(["keep Discard", "run Discard user.service"], _worker.Calls[2..]);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -132,8 +156,12 @@ public sealed class DataKeeperTests : IDisposable
 
     private static Preparation OrderOf(DataAction action) => DataTasks.OrderOf(step: new("1", action, "db.service", "m1", ["state:db"]));
 
-    private Task FollowAsync(params Preparation[] orders) =>
-        _keeper.FollowAsync(new(IsStandby: false, []) { Preparations = [.. orders] }, () => { }, TestContext.Current.CancellationToken);
+    private Task FollowAsync(params Preparation[] orders)
+    {
+        var assignment = new Assignment(IsStandby: false, []) { Preparations = [.. orders] };
+        var woken = orders is [{ Task.Action: DataAction.Discard }] ? _woken : null;
+        return _keeper.FollowAsync(assignment, () => woken?.TrySetResult(), TestContext.Current.CancellationToken);
+    }
 
     private void Load(string data, bool isWritable) =>
         _loaded.Add(("user.service", [new("Volume", data, DataPlace.Parse(data)) { IsWritable = isWritable }]));
@@ -151,6 +179,8 @@ public sealed class DataKeeperTests : IDisposable
 
         public List<string> Calls { get; } = [];
 
+        public Task Ending { get; set; } = Task.CompletedTask;
+
         public bool HasFrozen { get; set; }
 
         public Task<DataResult> RunAsync(DataTask task, string[] writers, CancellationToken cancel)
@@ -166,7 +196,7 @@ public sealed class DataKeeperTests : IDisposable
         public Task KeepAsync(IEnumerable<DataTask> tasks, CancellationToken cancel)
         {
             Calls.Add($"keep {string.Join(' ', tasks.Select(task => task.Action))}");
-            return Task.CompletedTask;
+            return Ending;
         }
     }
 }

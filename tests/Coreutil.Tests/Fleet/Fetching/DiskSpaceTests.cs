@@ -187,7 +187,7 @@ public sealed class DiskSpaceTests : IDisposable
         {
             await UploadAsync(version);
             await _bench.ProvideAsync(Serve(version));
-            _bench.Cache.Clean([[Serve(version)]]);
+            await _bench.Cache.CleanAsync([[Serve(version)]]);
             _uses = new([Serve(version).Sha256], [.. _uses!.Current, .. _uses.Earlier]);
             _bench.Time.Advance(OwnFiles.Hold);
         }

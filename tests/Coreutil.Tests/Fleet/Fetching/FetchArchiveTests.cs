@@ -195,7 +195,7 @@ public sealed class FetchArchiveTests : IDisposable
 
         string tree = await _bench.ProvideAsync(_bench.Serve("a.tgz", tar));
         Assert.Equal(["untouched", "4"], Read(tree, "bin/python", "x"));
-        new FetchCache(_bench.CacheDirectory, limit: 0, _bench.Time).Clean([]);
+        await new FetchCache(_bench.CacheDirectory, limit: 0, _bench.Time).CleanAsync([]);
 
         Assert.Empty(_bench.Entries);
         Assert.Equal(["untouched"], Read(_bench.Root, "python"));

@@ -1,3 +1,4 @@
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using static Coreutil.Tests.Fleet.Fetching.FetchBench;
@@ -109,9 +110,9 @@ public sealed class FetchCacheTests : IDisposable
     }
 
     [Fact]
-    public void Cleaning_creates_no_directory()
+    public async Task Cleaning_creates_no_directory()
     {
-        _bench.Cache.Clean([[_bench.Serve("app", "program")]]);
+        await _bench.Cache.CleanAsync([[_bench.Serve("app", "program")]]);
 
         Assert.Empty(Directory.GetFileSystemEntries(_bench.Root));
     }
@@ -126,10 +127,10 @@ public sealed class FetchCacheTests : IDisposable
             _bench.Time.Advance(TimeSpan.FromMinutes(1));
         }
 
-        _bench.Cache.Clean([[items[0]]]);
+        await _bench.Cache.CleanAsync([[items[0]]]);
         Assert.Equal([true, true, false, true], items.Select(_bench.Has));
 
-        new FetchCache(_bench.CacheDirectory, 1, _bench.Time).Clean([[items[0]]]);
+        await new FetchCache(_bench.CacheDirectory, 1, _bench.Time).CleanAsync([[items[0]]]);
         Assert.Equal([true, false, false, false], items.Select(_bench.Has));
     }
 
@@ -139,19 +140,19 @@ public sealed class FetchCacheTests : IDisposable
         var item = _bench.Serve("app", "program");
         await _bench.ProvideAsync(item);
         _bench.Time.Advance(TimeSpan.FromDays(100));
-        _bench.Cache.Clean([[item]]);
+        await _bench.Cache.CleanAsync([[item]]);
 
         _bench.Time.Advance(TimeSpan.FromDays(29));
-        _bench.Cache.Clean([]);
+        await _bench.Cache.CleanAsync([]);
         Assert.True(_bench.Has(item));
 
         _bench.Time.Advance(TimeSpan.FromDays(1));
-        _bench.Cache.Clean([]);
+        await _bench.Cache.CleanAsync([]);
         Assert.Empty(_bench.Entries);
     }
 
     [Fact]
-    public void Cleaning_removes_leftovers_but_nothing_foreign()
+    public async Task Cleaning_removes_leftovers_but_nothing_foreign()
     {
         string foreign = Directory.CreateDirectory($"{_bench.CacheDirectory}/work-notes").FullName;
         string leftover = Directory.CreateDirectory(CacheEntry.NewWork(_bench.CacheDirectory).Content).FullName;
@@ -159,7 +160,7 @@ public sealed class FetchCacheTests : IDisposable
         File.CreateSymbolicLink($"{leftover}/link", foreign);
         File.SetUnixFileMode(leftover, Disk.Readable | Disk.Executable);
 
-        _bench.Cache.Clean([]);
+        await _bench.Cache.CleanAsync([]);
 
         Assert.Equal(["work-notes"], _bench.Entries);
         Assert.True(File.Exists($"{foreign}/file"));
@@ -172,10 +173,26 @@ public sealed class FetchCacheTests : IDisposable
         await UntilRequestedAsync();
         _bench.Time.DateError = TimeSpan.FromDays(31);
 
-        _bench.Cache.Clean([]);
+        await _bench.Cache.CleanAsync([]);
         _gate.SetResult();
 
         Assert.Equal(2, Directory.GetFiles(await providing).Length);
+    }
+
+    [Fact]
+    public async Task A_tree_that_is_asked_for_while_a_cleaning_runs_stays()
+    {
+        var item = _bench.Serve("app", "program");
+        await _bench.ProvideAsync(item);
+        var crowded = new FetchCache(_bench.CacheDirectory, 1, _bench.Time);
+
+        // The second cleaning waits for its turn, so the request nearly always comes before it.
+        var cleanings = Task.WhenAll(crowded.CleanAsync([[item]]), crowded.CleanAsync([]));
+        var providing = crowded.ProvideAsync([item], TestContext.Current.CancellationToken);
+        bool wasCached = providing.IsCompletedSuccessfully;
+        await Task.WhenAll(cleanings, providing.EndAsync());
+
+        Assert.Equal(wasCached, _bench.Has(item));
     }
 
     private Task UntilRequestedAsync() => Eventually.IsTrueAsync(

@@ -70,6 +70,23 @@ public sealed partial class PortFilterTests : IAsyncDisposable
         Assert.Equal(new(Applied: _on.Mark), filter.State);
     }
 
+    [Fact]
+    public async Task After_a_timeout_of_nft_units_are_refused_at_once_until_it_answers_again()
+    {
+        var filter = await StartAsync(_on);
+        (_nft.Failure, _nft.OnCall) = ("timeout", () => _time.Advance(TimeSpan.FromSeconds(20)));
+        await Assert.ThrowsAsync<IOException>(() => CloseAsync(filter, 5432));
+        int calls = _nft.Calls;
+
+        await Assert.ThrowsAsync<IOException>(() => CloseAsync(filter, 5432));
+        Assert.Equal(calls, _nft.Calls);
+
+        (_nft.Failure, _nft.OnCall) = (null, null);
+        _running.Add(filter.RunAsync(_stop.Token));
+        await _time.UntilAwaitedAsync(TimeSpan.FromSeconds(1));
+        await CloseAsync(filter, 5432);
+    }
+
     [Theory]
     [InlineData("[Service]\nExecStart=/bin/db", "5432, 8008")]
     [InlineData("[Service]\nExecStart=/usr/bin/docker run --name db -p 5432:5432 -p 18008:8008 db", "5432, 18008")]
@@ -346,6 +363,8 @@ public sealed partial class PortFilterTests : IAsyncDisposable
 
         public string? Obstacle { get; set; }
 
+        public Action? OnCall { get; set; }
+
         public int Calls { get; private set; }
 
         public void Change(string? table) => (Table, _generation) = (table, _generation + 1);
@@ -357,6 +376,7 @@ public sealed partial class PortFilterTests : IAsyncDisposable
         public Task<string> RunAsync(string script, bool isTrial, CancellationToken cancel)
         {
             Calls++;
+            OnCall?.Invoke();
             if (Failure is not null)
             {
                 throw new IOException(Failure);

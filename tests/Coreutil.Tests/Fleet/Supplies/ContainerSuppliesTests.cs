@@ -90,10 +90,10 @@ public sealed class ContainerSuppliesTests : ISecretSource, IDisposable
         var unit = await ProvideAsync($"Secret=a\n{Variables}");
         string[] provided = Directory.GetFiles(SecretsDirectory);
 
-        _supplies.Clean([unit]);
+        await _supplies.CleanAsync([unit]);
         Assert.All(provided, path => Assert.True(File.Exists(path), path));
 
-        _supplies.Clean([]);
+        await _supplies.CleanAsync([]);
         Assert.Empty(Directory.GetFiles(SecretsDirectory));
     }
 
@@ -142,7 +142,7 @@ public sealed class ContainerSuppliesTests : ISecretSource, IDisposable
         var unit = SettingsOf("");
         await RequestAsync(unit);
 
-        _supplies.Clean(loaded: []);
+        await _supplies.CleanAsync(loaded: []);
 
         Assert.Same(unit, Assert.Single(_engine.Images.Uses.Provided));
     }

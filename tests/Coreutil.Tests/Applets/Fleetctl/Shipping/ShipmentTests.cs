@@ -167,11 +167,11 @@ public sealed class ShipmentTests : IDisposable
     }
 
     [Fact]
-    public void Other_users_cannot_list_the_cache_of_an_earlier_release()
+    public async Task Other_users_cannot_list_the_cache_of_an_earlier_release()
     {
         Disk.CreatePublic($"{_root}/cache");
 
-        new FetchCache($"{_root}/cache", 1 << 20, new SteppedTime()).Clean([]);
+        await new FetchCache($"{_root}/cache", 1 << 20, new SteppedTime()).CleanAsync([]);
 
         Assert.Equal(Disk.Private | Disk.Executable, File.GetUnixFileMode($"{_root}/cache"));
     }
