@@ -1,6 +1,5 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Agent;
 

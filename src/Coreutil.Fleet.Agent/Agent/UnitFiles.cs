@@ -188,7 +188,7 @@ public sealed class UnitFiles(
     }
 
     /// <summary>The unit manager also starts the loaded units that a unit needs or wants, so their files count too.</summary>
-    private (string Unit, IEnumerable<NamedData> Data)[] FindOwners(DesiredUnit unit)
+    private (string Unit, ImmutableArray<NamedData> Data)[] FindOwners(DesiredUnit unit)
     {
         var local = units.Current;
         if (_texts.TryGetValue(unit.Hash, out string? text))
@@ -200,7 +200,7 @@ public sealed class UnitFiles(
         var owners = pulled.Where(name => local.GetValueOrDefault(name) is { IsStarted: false }).Prepend(unit.Name);
         return [.. owners.Select(name => (name, DataOf(name)))];
 
-        IEnumerable<NamedData> DataOf(string name) => local.TryGetValue(name, out var one) ? one.Data : [];
+        ImmutableArray<NamedData> DataOf(string name) => local.TryGetValue(name, out var one) ? one.Data : [];
 
         ImmutableArray<string> StartedBy(string name) => local.TryGetValue(name, out var one) ? [.. one.Needs, .. one.Wants] : [];
     }

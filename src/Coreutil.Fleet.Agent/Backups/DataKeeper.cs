@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
@@ -74,7 +75,7 @@ public sealed class DataKeeper(
     /// <summary>Returns why a unit must not be loaded or started, if files have vanished. It may take long, and changes nothing.</summary>
     /// <param name="owners">The unit itself, and those that its start would pull up.</param>
     public async Task<SupplyNote?> FindLackAsync(
-        DesiredUnit unit, (string Unit, IEnumerable<NamedData> Data)[] owners, CancellationToken cancel)
+        DesiredUnit unit, (string Unit, ImmutableArray<NamedData> Data)[] owners, CancellationToken cancel)
     {
         await Task.WhenAll(owners.Select(owner => Found.WaitAsync(owner.Unit, owner.Data)));
         foreach (var (owner, _) in owners)
