@@ -70,7 +70,7 @@ provide_system_peers() {
   from_conda caddy caddy || true
   from_conda rclone rclone || true
   from_conda compose docker-compose || true
-  provide_commands mkfs e2fsprogs=mkfs.ext4 xfsprogs=mkfs.xfs btrfs-progs=mkfs.btrfs || true
+  provide_commands mkfs e2fsprogs={mkfs.ext4,e2fsck} xfsprogs=mkfs.xfs btrfs-progs=mkfs.btrfs || true
   provide_restic
   unpack_packages prometheus bookworm "$host_architecture" prometheus || true
   unpack_packages pebble bookworm "$host_architecture" pebble || true

@@ -8,13 +8,16 @@ namespace Coreutil.FunctionalTests.Units;
 internal sealed class HostNetwork : IAsyncDisposable
 {
     private const string Bridge = "lan";
+    private const string PublicBridge = "public";
     private const string Prefix = "24";
     private static int _count;
 
     private readonly ConcurrentDictionary<string, NspawnHost> _hosts = [];
     private readonly string? _root;
+    private readonly string? _publicGateway;
 
-    private HostNetwork(string gateway, string? root, string? parent) => (Gateway, _root, Directory) = (gateway, root, new(parent));
+    private HostNetwork(string gateway, string? root, string? parent, string? publicGateway) =>
+        (Gateway, _root, Directory, _publicGateway) = (gateway, root, new(parent), publicGateway);
 
     /// <summary>The program and its units, where the Debian package installs them. See <see cref="BootAsync"/>.</summary>
     public static ImmutableArray<string> Installed { get; } =
@@ -32,21 +35,24 @@ internal sealed class HostNetwork : IAsyncDisposable
     /// <summary>A directory for the files of the hosts and of the test.</summary>
     public TemporaryDirectory Directory { get; }
 
+    public IEnumerable<NspawnHost> Hosts => _hosts.Values;
+
     public NspawnHost this[string name] => _hosts[name];
 
     /// <param name="gateway">The address of this machine.</param>
     /// <param name="root">The root directory of the hosts. Null: <see cref="NspawnHost.Root"/>.</param>
     /// <param name="parent">Where <see cref="Directory"/> is made. Null: in the usual place.</param>
-    public static async Task<HostNetwork> StartAsync(string gateway = "10.0.0.254", string? root = null, string? parent = null)
+    /// <param name="publicGateway">This machine's address in a second network, which gets the default route. Null: there is none.</param>
+    public static async Task<HostNetwork> StartAsync(
+        string gateway = "10.0.0.254", string? root = null, string? parent = null, string? publicGateway = null)
     {
         NspawnHost.SkipUnlessPossible(root);
-        var network = new HostNetwork(gateway, root, parent);
+        var network = new HostNetwork(gateway, root, parent, publicGateway);
         await Published.ShellAsync($"""
             ip netns add {network.Name}
             ip -n {network.Name} link set lo up
-            ip -n {network.Name} link add {Bridge} type bridge
-            ip -n {network.Name} addr add {gateway}/{Prefix} dev {Bridge}
-            ip -n {network.Name} link set {Bridge} up
+            {network.AddBridge(Bridge, gateway)}
+            {(publicGateway is null ? "" : network.AddBridge(PublicBridge, publicGateway))}
             """);
         return network;
     }
@@ -83,18 +89,19 @@ internal sealed class HostNetwork : IAsyncDisposable
                 Wants=network.target
                 [Service]
                 Type=oneshot
-                ExecStart=/bin/sh -c 'ip addr add {{AddressOf(number)}}/{{Prefix}} dev host0 && ip link set host0 up && ip route add default via {{Gateway}}'
+                ExecStart=/bin/sh -c '{{ConfigureInterfaces(number)}}'
                 UNIT
                 ln -s ../lan.service etc/systemd/system/multi-user.target.wants/
                 """),
             (Name, Bridge),
             runsDocker: true,
             root,
+            _publicGateway is null ? null : PublicBridge,
             binds);
         return _hosts[name] = host;
     }
 
-    public string AddressOf(int host) => string.Create(CultureInfo.InvariantCulture, $"{Gateway[..Gateway.LastIndexOf('.')]}.{host}");
+    public string AddressOf(int host) => AddressBeside(Gateway, host);
 
     /// <summary>Runs a command on this machine, in the network of the hosts.</summary>
     public async Task<string> ShellAsync(string command) =>
@@ -105,5 +112,25 @@ internal sealed class HostNetwork : IAsyncDisposable
         await Task.WhenAll(_hosts.Values.Select(host => host.DisposeAsync().AsTask()));
         await Published.RunAsync("ip", ["netns", "del", Name]);
         Directory.Dispose();
+    }
+
+    private static string AddressBeside(string gateway, int host) =>
+        string.Create(CultureInfo.InvariantCulture, $"{gateway[..gateway.LastIndexOf('.')]}.{host}");
+
+    private string AddBridge(string bridge, string address) => $"""
+        ip -n {Name} link add {bridge} type bridge
+        ip -n {Name} addr add {address}/{Prefix} dev {bridge}
+        ip -n {Name} link set {bridge} up
+        """;
+
+    private string ConfigureInterfaces(int host)
+    {
+        string first = Configure("host0", Gateway);
+        return _publicGateway is null
+            ? $"{first} && ip route add default via {Gateway}"
+            : $"{first} && {Configure("public0", _publicGateway)} && ip route add default via {_publicGateway}";
+
+        string Configure(string device, string gateway) =>
+            $"ip addr add {AddressBeside(gateway, host)}/{Prefix} dev {device} && ip link set {device} up";
     }
 }

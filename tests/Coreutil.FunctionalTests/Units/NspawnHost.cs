@@ -13,15 +13,17 @@ internal sealed class NspawnHost : IAsyncDisposable
     private readonly string _directory;
     private readonly string _name;
     private readonly string _script;
+    private readonly string? _plugPublicCable;
     private Process _process = null!;
     private string _leader = "";
     private volatile bool _wantsReboot;
 
-    private NspawnHost(string directory, string name, string script)
+    private NspawnHost(string directory, string name, string script, string? plugPublicCable)
     {
         _directory = directory;
         _name = name;
         _script = script;
+        _plugPublicCable = plugPublicCable;
     }
 
     /// <summary>Debian 12, with the programs that tests need.</summary>
@@ -56,6 +58,14 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>The name is short enough for a network interface.</summary>
     public string Name => _name;
 
+    /// <summary>The other end of the interface host0, in the network's namespace.</summary>
+    public string PrivateCable => $"vb-{_name}";
+
+    /// <summary>The other end of the interface public0, if the host has a public network.</summary>
+    public string PublicCable => $"vp-{_name}";
+
+    public bool IsRunning => !_process.HasExited;
+
     public int Boots { get; private set; }
 
     /// <summary>
@@ -71,6 +81,7 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <param name="network">A network namespace and the bridge in it, or null for no network.</param>
     /// <param name="runsDocker">Whether the host gets the rights and the disk that dockerd needs.</param>
     /// <param name="root">The root directory. Null: <see cref="Root"/>.</param>
+    /// <param name="publicBridge">A second bridge in that namespace, for the interface public0.</param>
     /// <param name="binds">Directories of this machine that the host can read, as <c>from:to</c>.</param>
     public static async Task<NspawnHost> StartAsync(
         string directory,
@@ -78,6 +89,7 @@ internal sealed class NspawnHost : IAsyncDisposable
         (string Namespace, string Bridge)? network = null,
         bool runsDocker = false,
         string? root = null,
+        string? publicBridge = null,
         params string[] binds)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"c{Environment.ProcessId % 100000}n{Interlocked.Increment(ref _count)}");
@@ -94,6 +106,7 @@ internal sealed class NspawnHost : IAsyncDisposable
         // The script uses nsenter, because "ip netns exec" would mount /sys again.
         string enter = network is null ? "" : $"nsenter --net=/run/netns/{network.Value.Namespace}";
         string connect = network is null ? "--private-network" : $"--network-bridge={network.Value.Bridge}";
+        string connectPublic = publicBridge is null ? "" : $"--network-veth-extra=vp-{name}:public0";
         string seen = string.Join(' ', binds.Select(bind => $"--bind-ro={bind}"));
 
         // Docker needs cgroup v2, the settings of its own network, and a directory that is not on an overlay.
@@ -109,10 +122,15 @@ internal sealed class NspawnHost : IAsyncDisposable
               mkdir -p $hierarchy/{name} && echo $BASHPID >$hierarchy/{name}/cgroup.procs
             done
             {(network is null ? "" : $"{enter} ip link del vb-{name} 2>/dev/null || true")}
+            {(publicBridge is null ? "" : $"{enter} ip link del vp-{name} 2>/dev/null || true")}
             mount -t overlay overlay -o lowerdir={root ?? Root},upperdir={directory}/upper,workdir={directory}/work {directory}/root
-            exec {enter} {nspawn} -q -D {directory}/root --boot --keep-unit --register=no {connect} -M {name} {seen} --console=pipe </dev/null
+            exec {enter} {nspawn} -q -D {directory}/root --boot --keep-unit --register=no {connect} {connectPublic} \
+              -M {name} {seen} --console=pipe </dev/null
             """;
-        var host = new NspawnHost(directory, name, script);
+
+        // systemd-nspawn connects only one interface to a bridge.
+        string? plugPublicCable = publicBridge is null ? null : $"{enter} ip link set vp-{name} master {publicBridge} up";
+        var host = new NspawnHost(directory, name, script, plugPublicCable);
         await host.BootAsync();
         return host;
     }
@@ -140,7 +158,14 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>The path of a file of the host, for access from this machine.</summary>
     public string Inside(string path) => $"/proc/{_leader}/root{path}";
 
-    /// <summary>Simulates a power failure, and waits until the host is off. Its daemons can answer for a moment after the signal.</summary>
+    /// <summary>Sends a signal from outside, because the kernel protects the first process from those of its own host.</summary>
+    public async Task SignalSystemdAsync(string signal)
+    {
+        Assert.True(IsRunning, $"{_name} is off, and another process may have the ID of its systemd");
+        (await Published.SignalAsync(signal, _leader)).Of($"kill -s {signal}");
+    }
+
+    /// <summary>Kills the host, whose unsynced writes stay, and waits until it is off. Its daemons can answer for a moment.</summary>
     public async Task CrashAsync()
     {
         // A host that is already off gets no signal, because another process may have its ID.
@@ -151,7 +176,7 @@ internal sealed class NspawnHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Simulates a power failure, and boots the host again.</summary>
+    /// <summary>Kills the host unless it is off, and boots it again.</summary>
     public async Task RestartAsync()
     {
         await CrashAsync();
@@ -295,6 +320,11 @@ internal sealed class NspawnHost : IAsyncDisposable
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
         _leader = await LeaderOfAsync(_process);
+        if (_plugPublicCable is not null)
+        {
+            await Published.ShellAsync(_plugPublicCable);
+        }
+
         for (int attempt = 0; attempt < 300; attempt++)
         {
             if ((await RunAsync("systemctl is-system-running --wait")).Output.Trim() is "running" or "degraded")
