@@ -109,6 +109,11 @@ Long tests:
       let 50 previews expire, and cut ssh at each step of an upgrade (needs root)
   soak --target failover
       deploy that database, reboot and replace its machines, move its address, and check the forecast of outages (needs root)
+  soak --target matrix [--cells PATTERN]
+      break the power, disk, links and daemons of a machine in each role of that site, and time the visits and the alerts (needs root)
+      (PATTERN is a regular expression for FAULT/ROLE, such as disk-hangs/address; all cells take an hour and a half)
+  soak --target calm [--minutes N]
+      run that site for 20 minutes beside 20 busy processes, and check that nothing restarts, moves or raises an alert (needs root)
   soak --target repetitions
       run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
   kubernetes
@@ -294,8 +299,10 @@ fuzz() {
 }
 
 soak() {
-  local target rounds limit
-  options target=crashes rounds= limit= -- "$@"
+  local target rounds limit cells minutes
+  options target=crashes rounds= limit= cells= minutes= -- "$@"
+  [ -z "$cells" ] || [ "$target" = matrix ] || fail "--cells works only with --target matrix"
+  [ -z "$minutes" ] || [ "$target" = calm ] || fail "--minutes works only with --target calm"
   [ -z "$limit" ] || [ "$target" = memory ] || fail "--limit works only with --target memory"
   case $target in
     crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
@@ -337,17 +344,18 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 run_long '*.Laptop.'{Preview,RemoteSetup}Tests ;;
-    outages | failover)
+    outages | failover | matrix | calm)
       [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
       provide_system_peers
       launcher=(with_peers)
-      if [ "$target" = outages ]; then
-        COREUTIL_SOAK=1 run_long '*.Failover.LossTests'
-      else
-        COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase}Tests
-      fi ;;
-    *) fail "soak has no target '$target'; targets: alerts backups crashes failover footprint growth laptop memory outages repetitions \
-restarts visitors" ;;
+      case $target in
+        outages) COREUTIL_SOAK=1 run_long '*.Failover.LossTests' ;;
+        failover) COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase,SilentPrimary}Tests ;;
+        matrix) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Failover.MatrixTests' ;;
+        calm) COREUTIL_SOAK=1 COREUTIL_CALM_MINUTES=${minutes:-20} run_long '*.Failover.CalmTests' ;;
+      esac ;;
+    *) fail "soak has no target '$target'; targets: alerts backups calm crashes failover footprint growth laptop matrix memory outages \
+repetitions restarts visitors" ;;
   esac
 }
 

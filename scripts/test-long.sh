@@ -27,6 +27,10 @@ visitors       soak --target visitors
 failover       soak --target failover
 laptop         soak --target laptop
 outages        soak --target outages
+matrix-address soak --target matrix --cells /address
+matrix-leaders soak --target matrix --cells /engine
+matrix-web     soak --target matrix --cells /web
+calm           soak --target calm
 kubernetes     kubernetes
 vagrant        vagrant
 client         client

@@ -29,13 +29,13 @@ public sealed class AddressHookTests
         await site.First.TypeAsync($"fleetctl drain n{drained}");
         int dead = await AwaitHolderAsync(except: drained);
         await site.First.TypeAsync($"fleetctl undrain n{drained}");
-        await site.CutPowerAsync(dead);
+        await site.Faults[dead].CutPowerAsync();
         double begun = Now;
         int last = await AwaitHolderAsync(except: dead);
         Report($"the provider is told after {Now - begun:0.0} s");
 
         // The address stays without a quorum.
-        await site.SetCableAsync(site.Members.Except([dead, last]).Single(), isPlugged: false);
+        await site.Faults[site.Members.Except([dead, last]).Single()].CutPrivateLinkAsync();
         await Task.Delay(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
         Assert.Equal(last, await AwaitHolderAsync(except: 0));
         await site.Outside.ShellAsync($"curl -sf 10.0.0.{last}/.well-known/fleet/ready");

@@ -2,25 +2,28 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Coreutil.FunctionalTests.Backups;
 using Coreutil.FunctionalTests.Documents;
+using Coreutil.FunctionalTests.Faults;
 using Coreutil.FunctionalTests.Routes;
 using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Failover;
 
 /// <summary>Three members with the site of the guide to failover. Host 8 is outside, has the bucket, and writes rows over HTTPS.</summary>
-internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
+internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
 {
     public const string Guide = "docs/guides/failover.md";
     public const string Url = "https://feeds.example.com";
     public const string Deploy = "fleetctl deploy --strict --set-file examples/postgres/postgres.values examples/postgres";
-    private const string Address = "10.0.0.100";
+    public const string Address = "192.0.2.100";
 
     private readonly CancellationTokenSource _end = new();
     private readonly List<Task> _reboots = [];
 
     public static double Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 1000.0;
 
-    public HostNetwork Network => network;
+    public HostNetwork Network => faults.Network;
+
+    public FaultyNetwork Faults => faults;
 
     /// <summary>The numbers of the members.</summary>
     public List<int> Members { get; } = [1, 2, 3];
@@ -30,7 +33,10 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
     /// <summary>The member that takes the test's commands.</summary>
     public NspawnHost First => this[Members[0]];
 
-    public NspawnHost this[int number] => network[$"n{number}"];
+    /// <summary>When the newest row was acknowledged.</summary>
+    public double LastRow => double.Parse(ReadRows().Last()[0], CultureInfo.InvariantCulture);
+
+    public NspawnHost this[int number] => Network[$"n{number}"];
 
     public static void Report(FormattableString line) =>
         TestContext.Current.TestOutputHelper!.WriteLine($"measured: {FormattableString.Invariant(line)}");
@@ -40,28 +46,33 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
             Environment.GetEnvironmentVariable("COREUTIL_SOAK") is null, $"./build.sh soak --target {target} runs this test");
 
     public static async Task<FailoverSite> CreateAsync() =>
-        new(await HostNetwork.StartAsync(root: $"{CacheDirectory.Of("bookworm-failover")}:{NspawnHost.Root}"));
+        new(await FaultyNetwork.StartAsync($"{CacheDirectory.Of("bookworm-failover")}:{NspawnHost.Root}"));
 
     public async Task FormClusterAsync()
     {
-        await Task.WhenAll(Members.Select(BootAsync).Append(BackupSite.StartStoreAsync(network, Bind("tests", "/tests"))));
+        await Task.WhenAll(Members.Select(BootAsync).Append(BackupSite.StartStoreAsync(Network, Bind("tests", "/tests"))));
         await Pebble.StartAsync(First, "ca.example.com");
-        await First.ShellAsync("coreutil setup --private-ports --ingress --acme-email ann@example.com");
-        await SetupTests.JoinAsync(First, this[2], this[3]);
-        await Task.WhenAll(Members.Skip(1).Select(number => this[number].ShellAsync("coreutil setup --ingress")));
+        await First.ShellAsync($"coreutil setup {OptionsOf(1)} --private-ports --acme-email ann@example.com");
+        string[] joins = await SetupTests.InviteAsync(First, 2);
+        await Task.WhenAll(Members.Skip(1).Zip(joins, (number, join) => this[number].ShellAsync($"{join} {OptionsOf(number)}")));
+        Assert.Equal("0\n", await First.UntilAsync("grep . /root/ended"));
         await First.ShellAsync(BackupSite.SetVault);
     }
+
+    /// <summary>The cluster uses the private network, as after <c>fleetctl setup --network</c>.</summary>
+    public string OptionsOf(int number) => $"--address {Network.AddressOf(number)} --ingress";
 
     public async Task<NspawnHost> BootAsync(int number)
     {
         string miniflux = $"{PeerFiles.Cached("miniflux/usr/bin/miniflux")}:/usr/bin/miniflux";
-        var host = await network.BootInstalledAsync(
+        var host = await faults.BootInstalledAsync(
             number, Bind("examples", "/examples"), Bind("tests", "/tests"), BackupSite.ResticOf(number), Pebble.Bind, miniflux);
         await host.ShellAsync($"""
             systemctl disable --now haproxy
             cp -R /examples /root/
             echo {Address} feeds.example.com >>/etc/hosts
             {BackupSite.WriteLogins}
+            sync --file-system /root
             """);
         _reboots.Add(host.FollowRebootsAsync(_end.Token));
         return host;
@@ -69,7 +80,7 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
 
     public async Task FollowAsync(params string[] sections)
     {
-        using var reader = new Reader(network);
+        using var reader = new Reader(Network);
         await reader.FollowAsync(Guide, sections);
     }
 
@@ -85,7 +96,7 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
         File.Copy(First.Inside("/etc/ssl/certs/ca-certificates.crt"), Outside.Inside("/root/authorities.pem"));
         await Outside.ShellAsync($"""
             echo {Address} feeds.example.com >>/etc/hosts
-            systemd-run -u rows -p StandardOutput=append:/root/rows {Script("write-rows")}
+            systemd-run -u rows -p StandardOutput=append:/root/rows -p StandardError=append:/root/failures {Script("write-rows")}
             """);
         await SettleAsync();
     }
@@ -116,22 +127,38 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
     /// <summary>Returns the member that has a role: primary, sync, async, address, engine or etcd.</summary>
     public async Task<int> FindAsync(string role)
     {
-        string question = role switch
-        {
-            "address" => $"ip address | grep -F {Address}/",
-            "engine" => "etcdctl get /_coreos.com/fleet/lease/engine-leader | grep -f /etc/machine-id",
-            "etcd" => "curl -s 127.0.0.1:2379/v2/stats/self | grep StateLeader",
-            _ => $"curl -sf $(cat /var/lib/coreutil/cluster/address):8008/{role}",
-        };
         for (double end = Now + 20; ; await Task.Delay(500))
         {
-            var answers = await Task.WhenAll(Members.Select(number => this[number].RunAsync(question)));
+            var answers = await Task.WhenAll(Members.Select(number => this[number].RunAsync(AskFor(role))));
             int[] holders = [.. Members.Where((_, index) => answers[index].ExitCode == 0)];
             if (holders.Length == 1 || Now > end)
             {
                 return Assert.Single(holders);
             }
         }
+    }
+
+    /// <summary>Gives a member one of the roles address, engine and etcd.</summary>
+    public async Task MoveAsync(string role, int number)
+    {
+        const string TakeLead = "etcdctl --endpoints unix:///run/etcd-root/etcd.sock --timeout 30s --total-timeout 30s member move-leader "
+            + """$(curl -s 127.0.0.1:2379/v2/stats/self | grep -oP '"id":"\K\w+')""";
+        if ((await this[number].RunAsync(AskFor(role))).ExitCode == 0)
+        {
+            return;
+        }
+
+        if (role == "etcd")
+        {
+            await this[number].UntilAsync($"{AskFor(role)} || {{ {TakeLead}; false; }}");
+            return;
+        }
+
+        string unit = role == "address" ? "address-keepalived" : "fleet";
+        NspawnHost[] rivals = [.. Members.Where(other => other != number).Select(other => this[other])];
+        await Task.WhenAll(rivals.Select(host => host.ShellAsync($"systemctl stop {unit}")));
+        await this[number].UntilAsync(AskFor(role));
+        await Task.WhenAll(rivals.Select(host => host.ShellAsync($"systemctl start {unit}; sleep 5")));
     }
 
     /// <summary>Returns what <c>status --failover</c> says about a subject, or null.</summary>
@@ -141,24 +168,20 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
         return losses[0]!["outages"]!.AsArray().SingleOrDefault(outage => $"{outage!["subject"]}" == subject);
     }
 
-    public Task<string> SetCableAsync(int number, bool isPlugged) =>
-        network.ShellAsync($"ip link set vb-{this[number].Name} {(isPlugged ? "up" : "down")}");
-
-    /// <summary>The cable goes first, because the kernel would otherwise tell the peers of the killed programs.</summary>
-    public async Task CutPowerAsync(int number)
-    {
-        await SetCableAsync(number, isPlugged: false);
-        await this[number].CrashAsync();
-    }
-
     /// <summary>Waits for the next row, and returns the longest time without one since a moment.</summary>
-    /// <param name="faults">Later moments from which the time counts anew.</param>
-    public async Task<double> MeasurePauseAsync(double since, params IEnumerable<double> faults)
+    public async Task<double> MeasurePauseAsync(double since)
     {
         await AwaitRowAsync();
         var all = ReadRows().Select(row => double.Parse(row[0], CultureInfo.InvariantCulture));
-        double[] times = [since, .. all.Concat(faults).Where(time => time > since).Order()];
+        double[] times = [since, .. all.Where(time => time > since)];
         return times.Zip(times.Skip(1), (earlier, later) => later - earlier).Max();
+    }
+
+    /// <summary>Returns when each visit began that has failed since a moment. A visit can take five seconds to fail.</summary>
+    public double[] ReadFailedVisits(double since)
+    {
+        var lines = File.ReadAllLines(Outside.Inside("/root/failures"));
+        return [.. lines.Select(line => double.Parse(line.Split(' ')[0], CultureInfo.InvariantCulture)).Where(time => time > since)];
     }
 
     public async Task<int> ReadTimelineAsync() =>
@@ -174,20 +197,40 @@ internal sealed class FailoverSite(HostNetwork network) : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync();
-        await Task.WhenAll(_reboots);
-        string directory = Directory.CreateDirectory(Path.Combine(Published.Root, "out", "failover", network.Name)).FullName;
-        foreach (int number in Members.Take(_reboots.Count))
+        try
+        {
+            faults.ResumeDisks();
+            await _end.CancelAsync();
+            await Task.WhenAll(_reboots);
+            await SaveJournalsAsync();
+        }
+        finally
+        {
+            await faults.DisposeAsync();
+            _end.Dispose();
+        }
+    }
+
+    /// <summary>Returns a command that succeeds only on the member with this role.</summary>
+    private static string AskFor(string role) => role switch
+    {
+        "address" => $"ip address | grep -F {Address}/",
+        "engine" => "etcdctl get /_coreos.com/fleet/lease/engine-leader | grep -f /etc/machine-id",
+        "etcd" => "curl -s 127.0.0.1:2379/v2/stats/self | grep StateLeader",
+        _ => $"curl -sf $(cat /var/lib/coreutil/cluster/address):8008/{role}",
+    };
+
+    private static string Bind(string directory, string target) => $"{Published.Root}/{directory}:{target}";
+
+    private async Task SaveJournalsAsync()
+    {
+        string directory = Directory.CreateDirectory(Path.Combine(Published.Root, "out", "failover", Network.Name)).FullName;
+        foreach (int number in Members.Take(_reboots.Count).Where(number => this[number].IsRunning))
         {
             var journal = await this[number].RunAsync("journalctl -o short-precise -n 20000");
             await File.WriteAllTextAsync(Path.Combine(directory, $"n{number}.log"), journal.Output);
         }
-
-        await network.DisposeAsync();
-        _end.Dispose();
     }
-
-    private static string Bind(string directory, string target) => $"{Published.Root}/{directory}:{target}";
 
     private IEnumerable<string[]> ReadRows() => File.ReadAllLines(Outside.Inside("/root/rows")).Select(line => line.Split(' '));
 }

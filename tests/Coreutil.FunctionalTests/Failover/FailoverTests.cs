@@ -7,7 +7,7 @@ namespace Coreutil.FunctionalTests.Failover;
 public sealed class FailoverTests
 {
     [Fact]
-    public async Task The_site_of_the_guide_keeps_its_rows_through_a_power_cut_a_reboot_and_a_dropped_table()
+    public async Task The_site_of_the_guide_keeps_its_rows_through_a_power_cut_a_reboot_a_dropped_table_and_a_half_dead_machine()
     {
         await using var site = await CreateAsync();
         await site.FormClusterAsync();
@@ -22,13 +22,14 @@ public sealed class FailoverTests
 
         int primary = await site.FindAsync("primary");
         Assert.Equal("Promotion", $"{(await site.ForecastAsync(primary))?["recovery"]}");
-        await site.CutPowerAsync(primary);
+        var boot = await site.Faults[primary].CutPowerAsync();
         Report($"power cut of the primary: {await site.MeasurePauseAsync(Now):0.0} s");
-        await site[primary].RestartAsync();
+        await boot();
         await site.SettleAsync();
         Assert.NotEqual(primary, await site.FindAsync("primary"));
 
         await site.FollowAsync("Reboot");
+        await SurviveHalfDeadMachineAsync(site);
         await site.AssertNoRowIsLostAsync();
     }
 
@@ -50,6 +51,19 @@ public sealed class FailoverTests
         await DeployStagingAsync(site);
         await ReplaceAsync(site);
         await site.AssertNoRowIsLostAsync();
+    }
+
+    /// <summary>Two cells of <see cref="MatrixTests"/>. Only that test judges the times, because other tests run beside this one.</summary>
+    private static async Task SurviveHalfDeadMachineAsync(FailoverSite site)
+    {
+        await site.SettleAsync();
+        await using var pager = await Pager.StartAsync(site.Network, site.First);
+        foreach (var fault in (MatrixFault[])[MatrixFault.PrivateLink, MatrixFault.Systemd])
+        {
+            var result = await new MatrixRun(site, pager).MeasureAsync(fault, "address");
+            Report($"{result}");
+            Assert.Empty(result.FindFailures());
+        }
     }
 
     /// <summary>The database refuses to start while a member leaves its keys open. The guide then makes the second attempt.</summary>
@@ -114,14 +128,14 @@ public sealed class FailoverTests
         const string Units = "fleetctl list-units --no-legend --fields unit,machine";
         int dead = (await site.First.ShellAsync($"{Units} | grep pg-dump.service")).Trim()[^1] - '0';
         string instance = (await site.First.ShellAsync($"{Units} | grep 10.0.0.{dead} | grep -o 'pg-db@.'")).Trim();
-        await site.CutPowerAsync(dead);
+        await site.Faults[dead].CutPowerAsync();
         site.Members.Remove(dead);
         await site.AwaitRowAsync();
         await site.First.UntilAsync("fleetctl status | grep '1 lost'");
 
         await site.First.TypeAsync($"coreutil setup remove --yes --force n{dead}");
         var spare = await site.BootAsync(4);
-        await spare.TypeAsync($"{(await SetupTests.InviteAsync(site.First, 1))[0]} --ingress");
+        await spare.TypeAsync($"{(await SetupTests.InviteAsync(site.First, 1))[0]} {site.OptionsOf(4)}");
         site.Members.Add(4);
         await site.First.TypeAsync($"fleetctl data use --empty --app pg {instance}");
         await site.First.TypeAsync("fleetctl data restore --app pg dump");
@@ -132,7 +146,7 @@ public sealed class FailoverTests
 
         // Commits now need the new machine.
         int other = site.Members[1];
-        await site.CutPowerAsync(other);
+        await site.Faults[other].CutPowerAsync();
         await site.AwaitRowAsync();
     }
 }

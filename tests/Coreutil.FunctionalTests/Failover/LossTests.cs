@@ -1,4 +1,5 @@
 using System.Globalization;
+using Coreutil.FunctionalTests.Faults;
 using static Coreutil.FunctionalTests.Failover.FailoverSite;
 
 namespace Coreutil.FunctionalTests.Failover;
@@ -57,7 +58,7 @@ public sealed class LossTests
         int timeline = await site.ReadTimelineAsync();
 
         double begun = Now;
-        await (isCable ? site.SetCableAsync(victim, isPlugged: false) : site.CutPowerAsync(victim));
+        var undo = isCable ? await CutBothLinksAsync(site.Faults[victim]) : await site.Faults[victim].CutPowerAsync();
         var witness = site[site.Members.First(number => number != victim)];
         double[] followed = isPrimary ? await Task.WhenAll(AwaitPrimaryAsync(15433), AwaitPrimaryAsync(5000)) : [];
 
@@ -75,7 +76,7 @@ public sealed class LossTests
         }
 
         double returned = Now;
-        await (isCable ? site.SetCableAsync(victim, isPlugged: true) : site[victim].RestartAsync());
+        await undo();
         await site.SettleAsync();
         Assert.Equal(timeline + (isPrimary ? 1 : 0), await site.ReadTimelineAsync());
         double? lag = isPrimary ? Math.Round(followed[0] - followed[1], 1) : null;
@@ -83,6 +84,12 @@ public sealed class LossTests
 
         async Task<double> AwaitPrimaryAsync(int port) => double.Parse(
             await witness.ShellAsync($"{Script("await-primary")} {port} 10.0.0.{victim} | head -n 1"), CultureInfo.InvariantCulture);
+    }
+
+    private static async Task<Undo> CutBothLinksAsync(FaultyHost host)
+    {
+        Undo[] links = await Task.WhenAll(host.CutPrivateLinkAsync(), host.CutPublicLinkAsync());
+        return () => Task.WhenAll(links.Select(undo => undo()));
     }
 
     internal sealed record Round(string Role, string Forecast, double Pause, double PauseAtReturn, double? BehindHaproxy);

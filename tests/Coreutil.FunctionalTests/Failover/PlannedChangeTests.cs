@@ -5,8 +5,6 @@ namespace Coreutil.FunctionalTests.Failover;
 
 public sealed class PlannedChangeTests
 {
-    private readonly List<double> _kills = [];
-
     [Fact]
     public async Task Planned_changes_move_the_primary_once_and_the_address_moves_in_five_seconds()
     {
@@ -20,11 +18,7 @@ public sealed class PlannedChangeTests
         Assert.Equal("8MB", await site.SqlAsync("SHOW work_mem"));
         await ChangeAsync(site, "reboot --all", () => RebootAllAsync(site, killsEngines: false));
 
-        int idle = await site.FindAsync("async");
-        var others = site.Members.Where(number => number != idle).Select(number => site[number]).ToList();
-        await Task.WhenAll(others.Select(host => host.ShellAsync("systemctl stop address-keepalived")));
-        Assert.Equal(idle, await site.FindAsync("address"));
-        await Task.WhenAll(others.Select(host => host.ShellAsync("systemctl start address-keepalived; sleep 5")));
+        await site.MoveAsync("address", await site.FindAsync("async"));
         var round = await LossTests.LoseAsync(site, "address", isCable: false);
         Report($"only the address: {round}");
         Assert.InRange(round.Pause, 0, 5);
@@ -33,7 +27,7 @@ public sealed class PlannedChangeTests
         await site.AssertNoRowIsLostAsync();
     }
 
-    private async Task ChangeAsync(FailoverSite site, string title, Func<Task> change)
+    private static async Task ChangeAsync(FailoverSite site, string title, Func<Task> change)
     {
         var (timeline, begun) = (await site.ReadTimelineAsync(), Now);
         await change();
@@ -41,20 +35,18 @@ public sealed class PlannedChangeTests
         var (pause, promotions) = (await site.MeasurePauseAsync(begun), await site.ReadTimelineAsync() - timeline);
         Report($"{title}: {promotions} promotion, longest pause {pause:0.0} s, in {Now - begun:0} s");
         Assert.Equal(1, promotions);
-
-        // Only its own fleetd announces the next primary, and that may be the killed one. So the limit counts from the latest kill.
-        Assert.InRange(await site.MeasurePauseAsync(begun, _kills), 0, 10);
+        Assert.InRange(pause, 0, 10);
     }
 
     /// <summary>A step is each new value of the operation's record, or of the stage in a drain.</summary>
-    private async Task RebootAllAsync(FailoverSite site, bool killsEngines)
+    private static async Task RebootAllAsync(FailoverSite site, bool killsEngines)
     {
         const string ReadStep = "curl -sfm 1 '127.0.0.1:2379/v2/keys/_coreos.com/fleet?recursive=true' | tr -d '\\\\' "
             + """| grep -oE '"stage":"(Draining|Ordered|Away)"|"action":"(reboot|recover)"|"phase":"Running","finished"' | sort""";
         const string Kill = "etcdctl get /_coreos.com/fleet/lease/engine-leader | grep -f /etc/machine-id && systemctl kill -s KILL fleet";
         int[] before = [.. site.Members.Select(number => site[number].Boots)];
         await site.First.TypeAsync("fleetctl reboot --all --no-block");
-        string seen = "";
+        var (seen, kills) = ("", 0);
         for (double end = Now + 900; seen.Length == 0 || seen.Contains("Running", StringComparison.Ordinal); await Task.Delay(300))
         {
             Assert.True(Now < end, $"the reboot has not ended: {seen}");
@@ -65,11 +57,11 @@ public sealed class PlannedChangeTests
             {
                 seen = step;
                 var outcomes = await Task.WhenAll(up.Where(_ => killsEngines).Select(number => site[number].RunAsync(Kill)));
-                _kills.AddRange(outcomes.Where(outcome => outcome.ExitCode == 0).Select(_ => Now));
+                kills += outcomes.Count(outcome => outcome.ExitCode == 0);
             }
         }
 
-        Report($"{_kills.Count} engines killed");
+        Report($"{kills} engines killed");
         await site.First.UntilAsync("fleetctl status | tee /dev/stderr | grep -x 'Reboot: done'");
         Assert.Equal(before.Select(boots => boots + 1), site.Members.Select(number => site[number].Boots));
         Assert.Equal("3\n", await site.First.ShellAsync("fleetctl list-units | awk '/web@/ { print $2 }' | sort -u | wc -l"));

@@ -24,19 +24,19 @@ public sealed class SingleDatabaseTests
         await site.First.TypeAsync("fleetctl data backup pg-db; fleetctl status --failover");
         await site.First.FailsAsync("fleetctl reboot --all", $"WARNING: {Url} is down while");
 
-        const string Visit = $"curl -skfm 1 --connect-to ::10.0.0.100: {Url}/healthcheck";
+        const string Visit = $"curl -skfm 1 --connect-to ::{Address}: {Url}/healthcheck";
         List<string> forecasts = [];
         foreach (int number in site.Members)
         {
             var outage = (await site.ForecastAsync(number) ?? await site.ForecastAsync(number, "ingress"))!;
-            await site.CutPowerAsync(number);
             double begun = Now;
+            var boot = await site.Faults[number].CutPowerAsync();
             await site.Outside.ShellAsync($"until {Visit} || [ $SECONDS -gt 70 ]; do sleep 0.2; done");
             Report($"n{number}, {outage["duration"]}: down for {Now - begun:0.0} s");
             forecasts.Add($"{outage["recovery"]}");
             Assert.Equal(forecasts[^1], (Now - begun) switch { < 10 => "Address", < 60 => "Move", _ => "Machine" });
             Assert.Equal(forecasts[^1] == "Machine", outage["lastBackup"] is not null);
-            await site[number].RestartAsync();
+            await boot();
             await site.First.UntilAsync($"{Visit} && [ $(fleetctl status | grep -cE 'serving$|3 of 3 members') = 4 ] && sleep 5");
         }
 

@@ -1,0 +1,43 @@
+using System.Text.RegularExpressions;
+using static Coreutil.FunctionalTests.Failover.FailoverSite;
+
+namespace Coreutil.FunctionalTests.Failover;
+
+/// <summary>Each fault of a machine on each of its roles (docs/reference/failover.md). The tables go to out/matrix.</summary>
+public sealed class MatrixTests
+{
+    /// <summary>The roles that share a machine, and so a run.</summary>
+    private static readonly string[][] _placements = [["address"], ["etcd", "engine"], ["web"]];
+
+    [Fact]
+    public async Task Visits_recover_in_45_seconds_an_alert_comes_in_120_and_all_heals_after_each_fault_on_each_role()
+    {
+        SkipUnlessSoaking("matrix");
+        string pattern = Environment.GetEnvironmentVariable("COREUTIL_CELLS") ?? "";
+        var cells = (
+            from roles in _placements
+            from fault in MatrixFault.All
+            where roles.Any(role => Regex.IsMatch($"{fault.Name}/{role}", pattern))
+            select (fault, roles)).ToList();
+        string names = string.Join(' ', MatrixFault.All.Select(fault => fault.Name));
+        Assert.True(cells.Count > 0, $"no FAULT/ROLE matches '{pattern}'; faults: {names}; roles: address etcd engine web");
+
+        await using var site = await CreateAsync();
+        await site.FormClusterAsync();
+        await site.DeployAsync();
+        await using var pager = await Pager.StartAsync(site.Network, site.First);
+        string directory = Directory.CreateDirectory(Path.Combine(Published.Root, "out", "matrix")).FullName;
+        string table = Path.Combine(directory, $"{site.Network.Name}.md");
+        List<MatrixResult> results = [];
+        foreach (var (fault, roles) in cells)
+        {
+            results.Add(await new MatrixRun(site, pager).MeasureAsync(fault, roles));
+            Report($"{results[^1]}");
+            await File.WriteAllLinesAsync(table, [MatrixResult.Heading, .. results.Select(result => $"{result}")]);
+        }
+
+        Report($"{table}\n{await File.ReadAllTextAsync(table)}");
+        await site.AssertNoRowIsLostAsync();
+        Assert.All(results, result => Assert.Empty(result.FindMisses()));
+    }
+}
