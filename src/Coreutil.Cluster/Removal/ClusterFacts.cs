@@ -6,6 +6,7 @@ using Coreutil.Etcd.Client.Health;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Cluster.Removal;
@@ -24,6 +25,8 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
             return ids.Select(id => Describe(id, memberOf.GetValueOrDefault(id)));
         }
     }
+
+    public EtcdHealth Etcd => EtcdHealth.Of(Members.Select(RowOf));
 
     /// <exception cref="JoinException">The store has no quorum.</exception>
     public static async Task<ClusterFacts> ReadAsync(ClusterStore store, string applet, CancellationToken cancel)
@@ -44,6 +47,8 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
                 silent);
         }
     }
+
+    internal MemberRow RowOf(CheckedMember member) => MemberRow.Of(member, MachineOf(member.Member));
 
     /// <summary>The packaged etcd has the machine's ID as its name. A member without a known machine goes by its own ID.</summary>
     private string MachineOf(Member member) =>

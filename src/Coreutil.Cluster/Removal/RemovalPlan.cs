@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Coreutil.Cluster.Join;
-using Coreutil.Etcd.Client.Health;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Overview;
 
 namespace Coreutil.Cluster.Removal;
 
@@ -60,17 +61,15 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         }
 
         // A member that has never started has no vote.
-        CheckedMember[] left = [.. facts.Members.Where(other => other.Member.Id != leaving.Member.Id && other.Member.Name.Length > 0)];
-        string[] ill = [.. left.Where(other => !other.Report.IsHealthy).Select(other => other.Member.PeerHost)];
-        int quorum = (left.Length / 2) + 1;
-        if (left.Length - ill.Length < quorum)
+        var voters = facts.Members.Where(other => other.Member.Id == leaving.Member.Id || other.Member.Name.Length > 0);
+        var etcd = EtcdHealth.Of(voters.Select(facts.RowOf));
+        if (new Quorum(facts.Registry, etcd).WhyNeeded(machine.Id, isRemoved: true) is { } ill)
         {
-            throw new JoinException(
-                $"etcd would stop without {machine.Label}, because {quorum} of the other {left.Length} members must be healthy, and "
-                + $"{string.Join(" and ", ill)} is not: repair or remove that machine first");
+            throw new JoinException($"etcd would stop without {machine.Label}, because {ill}: repair or remove that machine first");
         }
 
-        return left.Length == 2 ? [$"two members remain, and etcd stops if either fails: add a third with 'coreutil {applet} invite'"] : [];
+        bool leavesTwo = etcd.Members.Length == 3;
+        return leavesTwo ? [$"two members remain, and etcd stops if either fails: add a third with 'coreutil {applet} invite'"] : [];
     }
 
     private static string[] CheckStickyUnits(ClusterFacts facts, ListedMachine machine, bool isForced)

@@ -1,33 +1,31 @@
 using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Health;
+using Coreutil.Fleet.Failover;
+using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Cluster.Setup;
 
-/// <summary>Keeps <c>coreutil setup</c> from restarting a member without which the cluster would stop.</summary>
+/// <summary>Asks <see cref="Quorum"/> before <c>coreutil setup</c> restarts a member. It needs only that member, and no registry.</summary>
 internal static class QuorumGuard
 {
     /// <summary>The member before this one in an upgrade may need a moment.</summary>
     private const int Tries = 3;
 
-    /// <summary>
-    /// Returns the refusal, or null. An unhealthy member takes nothing away. One or two healthy ones have no better moment, and the scripts
-    /// that upgrade them must keep working.
-    /// </summary>
+    /// <summary>Returns the refusal, or null. A cluster that has lost its quorum may need just this restart.</summary>
     public static string? Refuse(CheckedMember[] voters, string ownId)
     {
         // The health of an earlier release may be unknown, and must not hold its upgrade back.
-        CheckedMember[] ill = [.. voters.Where(voter => voter.Report is { IsHealthy: false, Doubt: null })];
-        bool counts = voters.Except(ill).Any(voter => voter.Member.IdText == ownId);
-        bool isDecisive = voters.Length - ill.Length == (voters.Length / 2) + 1;
-        if (ill.Length == 0 || !counts || !isDecisive)
+        var rows = voters.Select(voter => MemberRow.Of(voter, machine: voter.Member.IdText))
+            .Select(row => row.State == MemberRow.Unknown ? row with { State = MemberRow.Healthy } : row);
+        var quorum = new Quorum(RegistrySnapshot.Empty, EtcdHealth.Of(rows));
+        if (!quorum.Holds || quorum.WhyNeeded(ownId) is not { } ill)
         {
             return null;
         }
 
-        string hosts = string.Join(" and ", ill.Select(voter => voter.Member.PeerHost));
-        return $"etcd needs a restart, during which the cluster would have no quorum, because the member at {hosts} is not healthy: "
-            + "repair or remove it, or add --force";
+        return $"etcd needs a restart, during which the cluster would have no quorum, because {ill}: repair or remove it, or add --force";
     }
 
     /// <exception cref="SetupException">The restart would cost the quorum.</exception>

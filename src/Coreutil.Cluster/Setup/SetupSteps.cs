@@ -44,14 +44,23 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     public async Task<SetupResult> RunAsync(MemberChoices choices, CancellationToken cancel)
     {
         using var turn = Requirements.Lock();
+        return await RunAloneAsync(choices, beforeRestart: null, cancel);
+    }
+
+    /// <summary>For a caller that holds <see cref="Requirements.Lock"/>.</summary>
+    /// <param name="beforeRestart">Called before the first change, if the run is going to restart etcd or fleet.</param>
+    /// <inheritdoc cref="RunAsync"/>
+    internal async Task<SetupResult> RunAloneAsync(MemberChoices choices, Func<Task>? beforeRestart, CancellationToken cancel)
+    {
         choices = await JoinSteps.WaitForNetworkAsync(choices, _cluster, report, time, cancel);
-        return await RunLockedAsync(choices, _cluster.Address, cancel);
+        return await RunLockedAsync(choices, _cluster.Address, cancel, beforeRestart);
     }
 
     /// <summary>For a caller that holds <see cref="Requirements.Lock"/>.</summary>
     /// <param name="previous">The address of the machine before the command.</param>
     /// <inheritdoc cref="RunAsync"/>
-    internal async Task<SetupResult> RunLockedAsync(MemberChoices choices, IPAddress? previous, CancellationToken cancel)
+    internal async Task<SetupResult> RunLockedAsync(
+        MemberChoices choices, IPAddress? previous, CancellationToken cancel, Func<Task>? beforeRestart = null)
     {
         var member = InstalledServices.MemberAt(choices.FindAddress(_cluster), Requirements.MachineId());
         CheckOptions(choices, member);
@@ -61,9 +70,15 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         CheckIdentity(way, member, choices);
         await CheckPortsAsync(way, choices.Ports, cancel);
         var changes = new ServiceChanges(_cluster, executable);
-        if (way == EntryWay.Continue && !choices.IsForced && await WillRestartMemberAsync(member, choices, settings, changes, cancel))
+        bool restartsMember = way == EntryWay.Continue && await WillRestartMemberAsync(member, choices, settings, changes, cancel);
+        if (restartsMember && !choices.IsForced)
         {
             await QuorumGuard.CheckAsync(member.RootSocket, report, time, cancel);
+        }
+
+        if (beforeRestart is not null && (restartsMember || await WillRestartFleetAsync(member, choices, changes, cancel)))
+        {
+            await beforeRestart();
         }
 
         Warn(member, choices, settings);
@@ -195,6 +210,18 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             || await changes.ReduceAsync(store, cancel) is [{ Command: "restart" }];
     }
 
+    /// <inheritdoc cref="WillRestartMemberAsync"/>
+    private async Task<bool> WillRestartFleetAsync(
+        ClusterMember member, MemberChoices choices, ServiceChanges changes, CancellationToken cancel)
+    {
+        var services = InstalledServices.For(member, _cluster, FindProgram(), startsConfd: false);
+        var fleet = services.Where(unit => unit.Name == DaemonUnits.Fleet);
+        return choices.Etcd != EtcdChoices.None
+            || !member.Address.Equals(_cluster.Address)
+            || FleetVariablesOf(choices).Any(one => Edit(InstalledServices.FleetVariables, one.Name, one.Value) is not null)
+            || await changes.ReduceAsync(fleet, cancel) is [{ Command: "restart" }];
+    }
+
     private async Task WaitAsync(
         StartedServices services, MemberChoices choices, ServiceChanges changes, bool hasNewConfd, CancellationToken cancel)
     {
@@ -276,14 +303,19 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
 
         // With an external etcd, this file may belong to that program.
         SetVariable(InstalledServices.StoreVariables, ContainerAccess.Variable, external is null ? choices.Bridges : null);
-        SetFleetVariable("FLEET_METADATA", choices.Metadata);
-        SetFleetVariable(MetricsVariable, choices.Metrics);
-        SetFleetVariable("FLEET_SOCKET_GROUP", choices.Group);
-        foreach (var (option, value) in choices.Ingress)
+        foreach (var (name, value) in FleetVariablesOf(choices))
         {
-            SetFleetVariable(FleetConfigReader.VariableOf(option), value);
+            SetVariable(InstalledServices.FleetVariables, name, value);
         }
     }
+
+    private static (string Name, string? Value)[] FleetVariablesOf(MemberChoices choices) =>
+    [
+        ("FLEET_METADATA", choices.Metadata),
+        (MetricsVariable, choices.Metrics),
+        ("FLEET_SOCKET_GROUP", choices.Group),
+        .. choices.Ingress.Select(option => (FleetConfigReader.VariableOf(option.Key), (string?)option.Value)),
+    ];
 
     private static bool WillHaveIngress(MemberChoices choices)
     {
@@ -293,8 +325,6 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         options.TryAdd(Name, kept ?? "false");
         return IngressConfig.Of(options).IsEnabled;
     }
-
-    private static void SetFleetVariable(string name, string? value) => SetVariable(InstalledServices.FleetVariables, name, value);
 
     /// <summary>The variable outlasts this run, so a later one needs no options.</summary>
     private static void SetVariable(string file, string name, string? value)

@@ -40,30 +40,60 @@ public sealed partial class RegistryOperations
         // The lost machine may have led, and a new leader first gives each machine its time to register.
         var delay = Engine.LeaseTtl + Engine.AgentTtl + Engine.RescheduleGrace;
         var forecast = new LossForecast(snapshot, etcd);
-        return Array.ConvertAll(machines, machine => new MachineLoss(machine.Id, machine.HostName, forecast.OfLoss(machine.Id, delay)));
+        var quorum = new Quorum(snapshot, etcd);
+        return Array.ConvertAll(machines, machine => new MachineLoss(machine.Id, machine.HostName, forecast.OfLoss(machine.Id, delay))
+        {
+            Warning = quorum.WhyAtRisk([machine.Id]) ?? quorum.DescribeUnplaced([machine.Id]),
+        });
     }
 
-    private async Task<string[]?> WarnOfShutdownAsync(string[] machineIds, RegistrySnapshot snapshot, CancellationToken cancel) =>
-        new LossForecast(snapshot, await ReadEtcdAsync(cancel)).OfShutdown(machineIds) is [_, ..] warnings ? warnings : null;
+    private async Task<string[]?> WarnOfShutdownAsync(string[] ids, bool isDryRun, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var etcd = await ReadEtcdAsync(cancel);
+        var quorum = new Quorum(snapshot, etcd);
+        List<string> warnings = [.. new LossForecast(snapshot, etcd).OfShutdown(ids)];
+
+        // An etcd on hosts of its own is never placed, so a real drain mentions that only while a member is ill.
+        bool namesUnplaced = isDryRun || !quorum.AreAllHealthy;
+        if (namesUnplaced && (quorum.WhyAtRisk(ids) ?? quorum.DescribeUnplaced(ids)) is { } unplaced)
+        {
+            warnings.Add(unplaced);
+        }
+
+        return warnings.Count > 0 ? [.. warnings] : null;
+    }
 
     private async Task<(OperationStatus, ImmutableArray<OperationStep>)> BeginRebootAsync(Operation operation, CancellationToken cancel)
     {
         var etcd = await ReadEtcdAsync(cancel);
         var snapshot = await read(cancel);
         var (request, state) = (operation.Request, ClusterState.Of(snapshot));
+        var gate = await RegistryCall.RunAsync(registry.Gate.ReadAsync(cancel));
 
         // The caller's own machine may have rebooted, so a repeated command follows the operation that covers it.
         if (snapshot.LastReboot is { IsOpen: true } open)
         {
-            bool isCovered = request.Machines.All(open.Request.Machines.Contains) && request.OnlyIfRequired == open.Request.OnlyIfRequired;
-            ThrowIfRefused(isCovered ? null : OperationRules.OtherReboot);
-            return (StatusOf(open, snapshot, etcd), []);
+            ThrowIfRefused(Covers(open.Request, request) ? null : OperationRules.OtherReboot);
+            return (StatusOf(open, snapshot, etcd, gate), []);
         }
 
-        var rules = new RebootRules(request, snapshot, state, etcd);
+        var rules = new RebootRules(request, snapshot, state, etcd, gate);
         var planned = Foresee(request, state).RemoveAll(step => rules.IsSkipped(step.Machine!));
         string[] ids = [.. planned.Select(step => step.Machine!)];
         Array.ForEach(ids, id => ThrowIfRefused(rules.FindAbsence(id)));
+        if (ids.Select(rules.FindRisk).OfType<string>().FirstOrDefault() is { } risk)
+        {
+            ThrowIfRefused($"{risk}. If these machines run no member, go on with {rules.CommandWith("--ignore-unplaced")}");
+        }
+
+        // The baseline of a command that is still at work is no outage yet. The engine judges it when the reboot has the turn.
+        bool isGateFree = rules.Gate.FindOtherHolder(GateState.Reboot) is null;
+        string? onlyMachine = ids is [var only] ? only : null;
+        if (isGateFree && !request.AcceptsMissing && rules.Gate.FindOutage(onlyMachine) is { } missing)
+        {
+            ThrowIfRefused($"{missing}. See 'fleetctl status' and repair that, or go on with {rules.CommandWith("--accept-missing")}");
+        }
+
         string[] outages = [.. ids.SelectMany(rules.FindOutages)];
         if (request.IsDryRun)
         {
@@ -71,8 +101,33 @@ public sealed partial class RegistryOperations
         }
 
         ThrowIfRefused(outages.Length > 0 && !request.AcceptsOutages ? "it would cause an outage: add --yes to accept that" : null);
+        if (isGateFree)
+        {
+            var settled = request.AcceptsMissing ? rules.Gate.TakenDown : rules.Gate.Recovered;
+            await RegistryCall.RunAsync(() => registry.Gate.ForgetAsync(settled, cancel));
+        }
+
         await RegistryCall.RunAsync(() => registry.BeginOperationAsync(operation, [], cancel));
-        return (StatusOf(operation, snapshot, etcd) with { Warnings = outages }, planned);
+        return (StatusOf(operation, snapshot, etcd, gate) with { Warnings = outages }, planned);
+    }
+
+    /// <summary>An option that the open reboot lacks would have no effect on it.</summary>
+    private static bool Covers(OperationRequest open, OperationRequest repeated)
+    {
+        bool addsOption = (repeated.AcceptsMissing && !open.AcceptsMissing) || (repeated.IgnoresUnplaced && !open.IgnoresUnplaced);
+        return repeated.Machines.All(open.Machines.Contains) && repeated.OnlyIfRequired == open.OnlyIfRequired && !addsOption;
+    }
+
+    /// <summary>Returns null without an open reboot, and during an election, because a status only explains a wait with it.</summary>
+    private async Task<GateState?> TryReadGateAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        if (snapshot.LastReboot is not { IsOpen: true })
+        {
+            return null;
+        }
+
+        var reading = registry.Gate.ReadAsync(cancel);
+        return await ExpectedFailure.TryAsync(reading) ? await reading : null;
     }
 
     private async Task<EtcdHealth> ReadEtcdAsync(CancellationToken cancel) =>

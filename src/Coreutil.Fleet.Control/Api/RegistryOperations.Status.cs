@@ -41,7 +41,7 @@ public sealed partial class RegistryOperations
         ThrowIfRefused(needsEngine && !OperationRules.HasOperations(snapshot) ? OperationRules.TooOld : null, ErrorCode.TooOld);
         if (request.Kind == OperationKind.Drain)
         {
-            string[]? outages = await WarnOfShutdownAsync([.. request.Machines.Distinct()], snapshot, cancel);
+            string[]? outages = await WarnOfShutdownAsync([.. request.Machines.Distinct()], request.IsDryRun, snapshot, cancel);
             return (await PassAsync(request.IsDryRun, PrepareDrain, cancel) with { Warnings = outages }, []);
         }
 
@@ -67,11 +67,12 @@ public sealed partial class RegistryOperations
     {
         var snapshot = await read(cancel);
         var etcd = snapshot.LastReboot is { IsOpen: true } ? Engine.Etcd?.Peek() : null;
+        var gate = await TryReadGateAsync(snapshot, cancel);
         return
         [
             .. snapshot.OpenDeployments.Union(snapshot.Deployments.Values.TakeLast(1)).Select(deployment => StatusOf(deployment, snapshot)),
             .. snapshot.Drained.Select(id => StatusOfDrain([id], snapshot)),
-            .. snapshot.Operations.Values.OrderBy(operation => operation.Time).Select(operation => StatusOf(operation, snapshot, etcd)),
+            .. snapshot.Operations.Values.OrderBy(one => one.Time).Select(operation => StatusOf(operation, snapshot, etcd, gate)),
         ];
     }
 
@@ -80,7 +81,7 @@ public sealed partial class RegistryOperations
         var snapshot = await read(cancel);
         if (snapshot.LastReboot is { } reboot && (id == reboot.Id || id == Operation.LastReboot))
         {
-            return StatusOf(reboot, snapshot, Engine.Etcd?.Peek());
+            return StatusOf(reboot, snapshot, Engine.Etcd?.Peek(), await TryReadGateAsync(snapshot, cancel));
         }
 
         var known = _statuses.GetOrCreateValue(snapshot);
@@ -304,7 +305,7 @@ public sealed partial class RegistryOperations
         return open.Length == 0 ? null : open;
     }
 
-    private static OperationStatus StatusOf(Operation operation, RegistrySnapshot snapshot, EtcdHealth? etcd = null)
+    private static OperationStatus StatusOf(Operation operation, RegistrySnapshot snapshot, EtcdHealth? etcd = null, GateState? gate = null)
     {
         var state = ClusterState.Of(snapshot);
         var status = new OperationStatus(operation.Id, operation.Request.Kind, operation.Phase, operation.Finished, operation.Reason);
@@ -319,7 +320,7 @@ public sealed partial class RegistryOperations
             return status;
         }
 
-        string waiting = (operation.IsPlanned ? OperationStages.Next(operation, snapshot, state, etcd) : null) switch
+        string waiting = (operation.IsPlanned ? OperationStages.Next(operation, snapshot, state, etcd, gate) : null) switch
         {
             OperationAction.Wait wait => wait.Reason.Text,
             OperationAction.ChangeDrain change => $"{DataTexts.Label(change.Machine, state)} is about to reboot",

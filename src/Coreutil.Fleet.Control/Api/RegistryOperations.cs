@@ -47,7 +47,8 @@ public sealed partial class RegistryOperations(
             return Report(state, [.. planned.Take(Math.Min(most, MaxListedMoves))]);
         }
 
-        return PlanDrain(state, machineIds, most, limits) with { Warnings = await WarnOfShutdownAsync(machineIds, snapshot, cancel) };
+        var plan = PlanDrain(state, machineIds, most, limits);
+        return plan with { Warnings = await WarnOfShutdownAsync(machineIds, isDryRun: true, snapshot, cancel) };
     }
 
     public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel)

@@ -2,7 +2,11 @@ namespace Coreutil.Fleet.Failover;
 
 /// <summary>What the loss of one machine would take down.</summary>
 /// <param name="Name">The host name, or empty.</param>
-public sealed record MachineLoss(string Machine, string Name, Outage[] Outages);
+public sealed record MachineLoss(string Machine, string Name, Outage[] Outages)
+{
+    /// <summary>Names the members of etcd that may be on this machine, which the outages leave out. Null if there are none.</summary>
+    public string? Warning { get; init; }
+}
 
 /// <summary>What ends an outage. A later value takes longer.</summary>
 public enum Recovery

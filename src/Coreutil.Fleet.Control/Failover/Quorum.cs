@@ -3,20 +3,24 @@ using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Failover;
 
-/// <summary>Judges what the absence of machines means for etcd.</summary>
-internal sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
+/// <summary>Judges what the absence of machines means for etcd. A member whose health or machine is unknown never counts as safe.</summary>
+public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
 {
     /// <summary>The members of the registry stand in while etcd does not list its own.</summary>
     private readonly MemberRow[] _members = etcd.Members.IsEmpty
         ? [.. snapshot.MemberMachines.Select(one => new MemberRow(one.Key, "", "", one.Value, MemberRow.Unknown, etcd.Summary))]
         : [.. etcd.Members];
 
+    /// <summary>True if most members are healthy.</summary>
+    public bool Holds => IsMajority(CountHealthy(_members));
+
+    public bool AreAllHealthy => _members.Length > 0 && CountHealthy(_members) == _members.Length;
+
     /// <summary>Returns why etcd would stop without these machines, or null.</summary>
     public string? WhyLost(IReadOnlyCollection<string> machineIds)
     {
-        var others = Array.FindAll(_members, member => !machineIds.Contains(member.Machine));
-        int healthy = others.Count(member => member.State == MemberRow.Healthy);
-        if (others.Length == _members.Length || healthy > _members.Length / 2)
+        var others = Without(machineIds);
+        if (others.Length == _members.Length || IsMajority(CountHealthy(others)))
         {
             return null;
         }
@@ -25,11 +29,59 @@ internal sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
         return $"it has no quorum, because {cause}";
     }
 
-    /// <summary>Returns why the machine's member must not stop now, or null. No two members are ever down by choice.</summary>
-    public string? WhyNeeded(string machineId) =>
-        _members.Any(member => member.Machine == machineId) ? DescribeIll(_members.Where(member => member.Machine != machineId)) : null;
+    /// <summary>
+    /// Names an ill member if the others would have no quorum without the machine's member. It returns null for an etcd of one or two
+    /// healthy members, because that has no better moment.
+    /// </summary>
+    /// <param name="isRemoved">The member leaves for good, so the quorum is that of the others.</param>
+    public string? WhyNeeded(string machineId, bool isRemoved = false)
+    {
+        var others = Without([machineId]);
+        int size = isRemoved ? others.Length : _members.Length;
+        bool isSpare = others.Length == _members.Length || CountHealthy(others) > size / 2;
+        return isSpare ? null : DescribeIll(others);
+    }
 
-    public string? FindTrouble(string machineId) => DescribeIll(_members.Where(member => member.Machine == machineId));
+    /// <summary>Names the members that may run on one of these machines, because no machine is known to have them. Or null.</summary>
+    public string? DescribeUnplaced(IReadOnlyCollection<string> machineIds)
+    {
+        string[] hosts = [.. _members.Where(member => member.Machine.Length == 0).Select(member => member.Address)];
+        if (hosts.Length == 0 || CountWithoutMember(machineIds) == 0)
+        {
+            return null;
+        }
+
+        return $"fleet cannot tell which machine runs the member of etcd at {string.Join(" or ", hosts.Order(StringComparer.Ordinal))}";
+    }
+
+    /// <summary>Returns why etcd may stop without these machines, although no member is known to be on some of them. Or null.</summary>
+    public string? WhyAtRisk(IReadOnlyCollection<string> machineIds)
+    {
+        int unplaced = _members.Count(member => member is { Machine: "", State: not MemberRow.Unhealthy });
+        int mayBeLost = Math.Min(unplaced, CountWithoutMember(machineIds));
+        if (mayBeLost == 0 || IsMajority(CountHealthy(Without(machineIds)) - mayBeLost))
+        {
+            return null;
+        }
+
+        return $"{DescribeUnplaced(machineIds)}, and one more loss would cost the quorum ({etcd.Summary})";
+    }
+
+    /// <summary>Returns why the members cannot be listed, or null.</summary>
+    public string? WhyUnlisted() => etcd.Members.IsEmpty ? $"etcd does not list its members ({etcd.Summary})" : null;
+
+    /// <summary>Names the first of these members that is not healthy, or returns null. A removed member is not missed.</summary>
+    public string? FindTrouble(IReadOnlyCollection<string> memberIds) =>
+        memberIds.Count == 0 ? null : WhyUnlisted() ?? DescribeIll(_members.Where(member => memberIds.Contains(member.Id)));
+
+    private static int CountHealthy(MemberRow[] members) => members.Count(member => member.State == MemberRow.Healthy);
+
+    private bool IsMajority(int count) => count > _members.Length / 2;
+
+    private MemberRow[] Without(IReadOnlyCollection<string> machineIds) =>
+        Array.FindAll(_members, member => !machineIds.Contains(member.Machine));
+
+    private int CountWithoutMember(IEnumerable<string> machineIds) => machineIds.Except(_members.Select(member => member.Machine)).Count();
 
     private string? DescribeIll(IEnumerable<MemberRow> members) => (
         from member in members

@@ -56,7 +56,7 @@ public sealed record MemberRow(string Id, string Name, string Address, string Ma
     internal bool Has(string code, string[] words) =>
         Codes?.Split(' ').Contains(code) ?? words.Any(phrase => Detail.Contains(phrase, StringComparison.Ordinal));
 
-    internal static MemberRow Of(CheckedMember found, string machine)
+    public static MemberRow Of(CheckedMember found, string machine)
     {
         var (state, detail) = found.Report switch
         {

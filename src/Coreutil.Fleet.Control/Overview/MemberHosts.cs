@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Coreutil.Core.Net;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Health;
@@ -39,7 +42,7 @@ public sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys
             {
                 await RecordAsync(readMachine(), cancel);
             }
-            catch (Exception failure) when (ExpectedFailure.Is(failure) || failure is JsonException)
+            catch (Exception failure) when (ExpectedFailure.Is(failure) || failure is JsonException or SocketException)
             {
                 // The heartbeats log the failures of etcd, and the overview says if the members cannot be listed.
                 pause = _retry;
@@ -50,23 +53,60 @@ public sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys
     }
 
     /// <summary>
-    /// The packaged etcd has the machine's ID as its name. Other members are recognised by their address, unless several have it. 127.0.0.1
-    /// does not count, because every host has it.
+    /// The packaged etcd has the machine's ID as its name. Other members are recognised by the addresses of their peer URLs, unless several
+    /// fit equally well. 127.0.0.1 does not count, because every host has it.
     /// </summary>
-    internal static Member? FindMemberOn(MachineState machine, ImmutableArray<Member> members)
+    /// <param name="local">The addresses of the machine in all its networks.</param>
+    /// <exception cref="SocketException">No member fits, and the name of one is unknown at present.</exception>
+    internal static async Task<Member?> FindMemberOnAsync(
+        MachineState machine, IEnumerable<IPAddress> local, ImmutableArray<Member> members, Func<string, Task<IPAddress[]>> resolve)
     {
         if (members.FirstOrDefault(member => member.Name == machine.Id) is { } named)
         {
             return named;
         }
 
-        if (machine.PublicIp is "" or "127.0.0.1" or "::1")
+        var lookups = members.Select(member => (Member: member, Addresses: resolve(member.PeerHost))).ToArray();
+        var all = Task.WhenAll(lookups.Select(lookup => lookup.Addresses));
+        await all.EndAsync();
+        List<(Member Member, IPAddress[] Addresses)> peers = [];
+        foreach (var (member, addresses) in lookups.Where(lookup => lookup.Addresses.IsCompletedSuccessfully))
         {
-            return null;
+            peers.Add((member, await addresses));
         }
 
-        Member[] here = [.. members.Where(member => member.PeerHost == machine.PublicIp)];
-        return here is [var only] ? only : null;
+        Func<Member, IPAddress, bool>[] signs =
+        [
+            (_, address) => machine.PublicIp is not ("127.0.0.1" or "::1") && address.ToString() == machine.PublicIp,
+            (_, address) => local.Contains(address),
+
+            // Debian gives a host's own name a loopback address.
+            (member, address) => IPAddress.IsLoopback(address) && IsNameOf(machine, member.PeerHost),
+        ];
+        foreach (var isSign in signs)
+        {
+            var here = peers.FindAll(peer => peer.Addresses.Any(address => isSign(peer.Member, address)));
+            if (here.Count > 0)
+            {
+                return here is [var only] ? only.Member : null;
+            }
+        }
+
+        await all;
+        return null;
+    }
+
+    private static bool IsNameOf(MachineState machine, string host) =>
+        host != "localhost" && string.Equals(host.Split('.')[0], machine.HostName.Split('.')[0], StringComparison.OrdinalIgnoreCase);
+
+    private static async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancel)
+    {
+        if (IPAddress.TryParse(host, out var literal))
+        {
+            return [literal];
+        }
+
+        return host.Length == 0 ? [] : await Dns.GetHostAddressesAsync(host, cancel);
     }
 
     private async Task RecordAsync(MachineState machine, CancellationToken cancel)
@@ -92,6 +132,7 @@ public sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys
             return await new MembersApi(withoutSpares).IdentifyAsync(cancel);
         }
 
-        return FindMemberOn(machine, await new ClusterHealth(http).ListAsync(cancel))?.IdText;
+        var members = await new ClusterHealth(http).ListAsync(cancel);
+        return (await FindMemberOnAsync(machine, LocalAddress.All(), members, host => ResolveAsync(host, cancel)))?.IdText;
     }
 }

@@ -5,8 +5,8 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Fleet.Hosts;
 
 /// <summary>
-/// The keys of the registry that a worker may change: exactly those that its agent writes. Values are checked where another machine acts on
-/// them. All other rights for a unit follow from the engine's <c>target</c>, which no worker can write.
+/// The keys of the registry that a worker may change: exactly those that its agent and its setup write. Values are checked where another
+/// machine acts on them. All other rights for a unit follow from the engine's <c>target</c>, which no worker can write.
 /// </summary>
 /// <param name="read">Returns the present value of a key, or null.</param>
 public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, string?> read)
@@ -18,6 +18,7 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         ["machines", var id, var part] => id == worker.Id && MayWriteMachine(part, value),
         ["states", var unit, var id] => id == worker.Id && (value is null || (Has(unit) && HasOwnEndpoint(unit, value))),
         ["x-supplies", _, var id] => id == worker.Id,
+        ["x-baselines", var id] => id == worker.Id,
         ["x-previews", var preview, "holders", var id] => id == worker.Id && (value is null || read(paths.Preview(preview)) is not null),
         ["job", var unit, "job-state"] => value is null ? prevValue == worker.Id : value == worker.Id && Has(unit),
         ["job", var unit, "x-runs"] => value is not null && Has(unit),

@@ -80,6 +80,7 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         await DeleteAsync(layout.Drained(machineId), cancel);
         await DeleteAsync(layout.Lease, cancel);
         await DeleteAsync(layout.Members, cancel);
+        await DeleteAsync(layout.Baselines, cancel);
 
         // The original may still run and use the same bucket, so this cluster needs an ID of its own.
         string[] lineage = [RandomNumberGenerator.GetHexString(SnapshotOwner.IdLength, lowercase: true), .. _snapshot.Lineage];

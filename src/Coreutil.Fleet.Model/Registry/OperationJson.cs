@@ -25,6 +25,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(Relocation))]
 [JsonSerializable(typeof(Move))]
 [JsonSerializable(typeof(Drain))]
+[JsonSerializable(typeof(Baseline))]
 [JsonSerializable(typeof(Restart))]
 [JsonSerializable(typeof(RunRecord))]
 [JsonSerializable(typeof(RepairRecord))]

@@ -56,8 +56,13 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists for some seconds after <c>coreutil setup</c> has tried its rights in an external etcd.</summary>
     public string Trial => $"{Root}/x-registry/trial";
 
-    /// <summary>Has the address of the member on which <c>coreutil setup --rolling</c> runs.</summary>
-    public string SetupTurn => $"{Root}/x-registry/setup-turn";
+    /// <summary>Names the one command that may take a machine down. A rolling setup of 0.6.0 takes this key too.</summary>
+    public string Turn => $"{Root}/x-registry/setup-turn";
+
+    public string Baselines => $"{Root}/x-baselines";
+
+    /// <summary>Exists from just before the machine is taken down until the cluster has recovered.</summary>
+    public string Baseline(string machineId) => $"{Baselines}/{machineId}";
 
     public string Previews => $"{Root}/x-previews";
 

@@ -26,13 +26,19 @@ internal sealed class RebootCommand(FleetctlSession session)
     private readonly Option<bool> _abort = new("--abort") { Description = "Reboot no further machine" };
     private readonly StopOptions _limits = new("Halt if a machine may not go, or is not healthy again, within this time", "10m");
 
+    private readonly Option<bool> _acceptMissing =
+        new("--accept-missing") { Description = "Go on without what an earlier reboot, setup or removal has left down" };
+
+    private readonly Option<bool> _ignoreUnplaced =
+        new("--ignore-unplaced") { Description = "The machines run no member of etcd that fleet cannot place" };
+
     private AppletContext Context => session.Context;
 
     public Command Create()
     {
         var command = new Command("reboot", "Drain and reboot machines, one at a time")
         {
-            _words, _all, _ifRequired, _yes, _dryRun, _noBlock, _abort,
+            _words, _all, _ifRequired, _yes, _acceptMissing, _ignoreUnplaced, _dryRun, _noBlock, _abort,
         };
         _limits.AddTo(command);
         command.SetAction((parsed, cancel) =>
@@ -69,6 +75,8 @@ internal sealed class RebootCommand(FleetctlSession session)
             Limits = _limits.Read(parsed),
             OnlyIfRequired = parsed.GetValue(_ifRequired),
             AcceptsOutages = parsed.GetValue(_yes),
+            AcceptsMissing = parsed.GetValue(_acceptMissing),
+            IgnoresUnplaced = parsed.GetValue(_ignoreUnplaced),
         };
         machines = machines.AddRange(absences?.Machines.Concat(absences.Away).Select(MachineLegend.EntryOf) ?? []);
         var status = await api.Operations.BeginAsync(request with { IsDryRun = true }, cancel);

@@ -41,6 +41,11 @@ internal sealed class StatusFailover(IFleetApi api, AppletContext context, AppUn
     private string Describe(MachineLoss loss)
     {
         var lines = loss.Outages.SelectMany(Describe).DefaultIfEmpty("  nothing goes down");
+        if (loss.Warning is { } warning)
+        {
+            lines = lines.Append($"  Warning: {warning}");
+        }
+
         string heading = $"If {MachineLegend.NameOf(loss.Machine, loss.Name)} fails:";
         return string.Concat(lines.Prepend(heading).Select(line => $"{PlainText.Of(line)}\n"));
     }

@@ -100,25 +100,40 @@ public sealed class RemoteSetupTests
         await TypeAsync(laptop, "fleetctl setup --worker root@n4 -- --metadata disk=ssd");
         await hosts[0].UntilAsync("fleetctl list-machines | grep disk=ssd");
 
-        await AnUpgradeWaitsForItsTurnAndForTheClusterAsync(hosts[0], hosts[3]);
+        await ASetupWaitsForItsTurnAndRepairsEtcdWithoutOneAsync(hosts[0]);
+        await AnOutageOutlastsTheSetupThatHasCausedItAsync(hosts[0], worker: hosts[3]);
     }
 
-    private static async Task AnUpgradeWaitsForItsTurnAndForTheClusterAsync(NspawnHost member, NspawnHost other)
+    private static async Task ASetupWaitsForItsTurnAndRepairsEtcdWithoutOneAsync(NspawnHost member)
     {
         const string SetTurn = "etcdctl -C unix:///run/etcd-root/etcd.sock set /_coreos.com/fleet/x-registry/setup-turn 10.0.0.3";
-        await member.ShellAsync(SetTurn);
+        await member.ShellAsync($"{SetTurn} && systemctl stop etcd");
+        Assert.Contains("changed: etcd.service", await TypeAsync(member, "coreutil setup --rolling"), StringComparison.Ordinal);
+
         var upgrade = TypeAsync(member, "set -o pipefail; coreutil setup --rolling --metadata rack=2 2>&1 | tee /root/log");
         await member.UntilAsync("grep 'waiting for the setup of 10.0.0.3' /root/log");
+        await member.ShellAsync($"! grep rack /etc/default/fleet && {SetTurn} --ttl 1");
+        Assert.Contains("as healthy as before", await upgrade, StringComparison.Ordinal);
+    }
 
-        await other.ShellAsync("systemctl stop fleet.socket fleet");
-        await member.UntilAsync("test $(fleetctl list-machines --no-legend | wc -l) = 3");
-        await member.ShellAsync($"{SetTurn} --ttl 1");
-        await member.UntilAsync("grep 'as healthy as before' /root/log");
-        await Task.Delay(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
-        Assert.False(upgrade.IsCompleted);
+    /// <summary>Each run is killed when it has named the outage, because it would fail only after three minutes.</summary>
+    private static async Task AnOutageOutlastsTheSetupThatHasCausedItAsync(NspawnHost member, NspawnHost worker)
+    {
+        await member.ShellAsync("""
+            printf '%s\n' [Service] 'ExecStart=sleep 1000' [X-Fleet] MachineMetadata=disk=ssd >/root/fast.service
+            fleetctl deploy --wait 0s /root/fast.service
+            """);
+        foreach (string run in (string[])["first", "second"])
+        {
+            await worker.ShellAsync($"systemd-run -u {run} coreutil setup --rolling --metadata disk=hdd");
+            await worker.UntilAsync($"journalctl -u {run} | grep 'waiting: fast.service has no machine'");
+            await worker.ShellAsync($"systemctl kill -s KILL {run}");
+            await worker.UntilAsync($"systemctl is-failed {run}");
+        }
 
-        await other.ShellAsync("systemctl start fleet.socket fleet");
-        await upgrade;
+        await member.FailsAsync("fleetctl reboot --yes n2", "the cluster has not recovered from the setup of n4");
+        await TypeAsync(worker, "coreutil setup --rolling --metadata disk=ssd");
+        await member.ShellAsync("fleetctl reboot --dry-run n2 && ! etcdctl ls /_coreos.com/fleet/x-baselines | grep .");
     }
 
     /// <summary>This process is outside the hosts' network, so the laptop passes its connections on, without any retry.</summary>

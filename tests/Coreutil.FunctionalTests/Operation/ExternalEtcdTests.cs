@@ -8,6 +8,7 @@ public sealed class ExternalEtcdTests
 {
     internal const string Url = "https://10.0.0.9:2379";
     internal const string Tls = "--etcd-ca-file /tls/ca.pem --etcd-cert-file /tls/client.pem --etcd-key-file /tls/client.key";
+    private const string Peer = "http://store.example.test:2380";
 
     /// <summary>
     /// Starts the etcd on host 9, with the users fleet and edge. Returns the bind that gives a host the files below /tls.
@@ -25,6 +26,7 @@ public sealed class ExternalEtcdTests
         await host.ShellAsync($$"""
             set -e
             systemd-run -p Type=notify etcd --listen-client-urls {{Url}},http://127.0.0.1:2379 --advertise-client-urls {{Url}} \
+              --initial-advertise-peer-urls {{Peer}} --initial-cluster default={{Peer}} \
               --bcrypt-cost 4 {{string.Join(' ', files.ServerFlags)}}
             ctl() { coreutil etcdctl --no-sync --endpoint http://127.0.0.1:2379 --timeout 20s --total-timeout 20s "$@"; }
             ETCDCTL_NEW_PASSWORD=root ctl user add root
@@ -91,9 +93,32 @@ public sealed class ExternalEtcdTests
         await worker.ShellAsync("! systemctl is-active all");
         await worker.ShellAsync("! curl -sk --cert /var/lib/coreutil/cluster/member.pem https://10.0.0.1:2382/fleet/v1/units");
 
+        await TheGateFindsTheMemberByItsNameAsync(first, second);
+
         // A later setup needs no options, and the secret opens with the new key.
         await second.RestartAsync();
         await second.UntilAsync("grep -x hush /run/credentials/all.service/token");
         await second.ShellAsync("coreutil setup");
+    }
+
+    private static async Task TheGateFindsTheMemberByItsNameAsync(NspawnHost first, NspawnHost second)
+    {
+        const string Unplaced = "fleet cannot tell which machine runs the member of etcd at store.example.test";
+        await first.ShellAsync($"fleetctl drain --dry-run n2 2>&1 | grep '{Unplaced}'");
+        await RefuseAsync(first, "fleetctl reboot n2", Unplaced);
+        await first.ShellAsync("""
+            way=$(fleetctl reboot n2 2>&1 | sed -n "s/.*go on with '\(.*\)'.*/\1/p")
+            $way --dry-run | grep 'Would reboot n2'
+            """);
+
+        // The member's name then leads to an address of n2 that is not its public_ip.
+        await second.ShellAsync("""
+            set -e
+            ip address add 10.9.0.2/24 dev host0
+            echo 10.9.0.2 store.example.test >>/etc/hosts
+            coreutil setup --rolling --metadata store=here
+            """);
+        await first.UntilAsync("fleetctl status --failover --machine n2 | grep 'etcd, until the machine is back'");
+        await first.ShellAsync("fleetctl reboot --dry-run n1 | grep 'Would reboot n1'");
     }
 }

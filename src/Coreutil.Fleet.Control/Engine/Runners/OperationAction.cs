@@ -22,14 +22,22 @@ internal abstract record OperationAction
     }
 
     /// <param name="After">The time for which this must have been the answer.</param>
-    public sealed record Advance(Operation Next, TimeSpan After = default) : OperationAction;
+    public sealed record Advance(Operation Next, TimeSpan After = default) : OperationAction
+    {
+        /// <summary>The machine whose baseline is no longer needed, or null.</summary>
+        public string? Recovered { get; init; }
+    }
 
     public sealed record BeginRestart(Restart? Present, Restart Restart) : OperationAction;
 
     public sealed record BeginMove(Move Move) : OperationAction;
 
     /// <inheritdoc cref="Advance"/>
-    public sealed record ChangeDrain(string Machine, Drain? Present, Drain? Wanted, TimeSpan After = default) : OperationAction;
+    public sealed record ChangeDrain(string Machine, Drain? Present, Drain? Wanted, TimeSpan After = default) : OperationAction
+    {
+        /// <summary>Returns what is stored before the order of a reboot. It is a function, because most passes do not write.</summary>
+        public Func<Baseline>? Measure { get; init; }
+    }
 
     /// <summary>Launches a unit that is only loaded, and then advances. A job forgets its run before.</summary>
     public sealed record Relaunch(Job Job, Operation Next) : OperationAction;

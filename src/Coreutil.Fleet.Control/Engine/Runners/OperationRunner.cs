@@ -16,6 +16,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
     private readonly MoveRunner _moves = new(registry, time, log);
     private readonly StepRunner _steps = new(registry, etcd);
     private readonly BackupRunner _backups = new(registry, time);
+    private readonly RebootTurn _turn = new(registry, time);
 
     /// <inheritdoc cref="OperationPass.IsBusy"/>
     public bool IsBusy { get; private set; }
@@ -25,17 +26,23 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
 
     /// <summary>Returns the index of the write that the next call's state must contain, or 0.</summary>
     /// <param name="sight">Changes when this engine may have missed events. All waiting times then begin again.</param>
-    public Task<ulong> RunAsync(ClusterState state, RegistryIndex index, object sight, CancellationToken cancel)
+    public async Task<ulong> RunAsync(ClusterState state, RegistryIndex index, object sight, CancellationToken cancel)
     {
+        var gate = await _turn.KeepAsync(index.Snapshot, cancel);
         _timers.BeginPass(sight);
         var pass = new OperationPass(state, index, _timers);
         _deployments.Continue(pass);
         _moves.Continue(pass);
-        _steps.Continue(pass);
+        _steps.Continue(pass, gate);
         _moves.BeginNext(pass);
         _backups.Continue(pass);
         IsBusy = pass.IsBusy;
         ImmutableArray<Preparation> needed = [.. pass.Preparations.DistinctBy(one => (one.Name, one.Machine))];
-        return needed.ToHashSet().SetEquals(state.Preparations) ? pass.WriteAsync(cancel) : registry.SetPreparationsAsync(needed, cancel);
+        if (!needed.ToHashSet().SetEquals(state.Preparations))
+        {
+            return await registry.SetPreparationsAsync(needed, cancel);
+        }
+
+        return await pass.WriteAsync(cancel);
     }
 }

@@ -24,7 +24,8 @@ internal static class OperationStages
             _ => ([], null),
         };
 
-    public static OperationAction Next(Operation operation, RegistrySnapshot snapshot, ClusterState state, EtcdHealth? etcd = null)
+    public static OperationAction Next(
+        Operation operation, RegistrySnapshot snapshot, ClusterState state, EtcdHealth? etcd = null, GateState? gate = null)
     {
         if (!operation.IsPlanned)
         {
@@ -36,7 +37,8 @@ internal static class OperationStages
             OperationKind.Restart => new RestartOperation(operation, snapshot, state).Next(),
             OperationKind.Scale => new ScaleOperation(operation, snapshot, state).Next(),
             OperationKind.Rebalance => RebalanceOperation.Next(operation, state),
-            OperationKind.Reboot => new RebootOperation(operation, snapshot, state, etcd ?? EtcdHealth.Unchecked).Next(),
+            OperationKind.Reboot =>
+                new RebootOperation(operation, snapshot, state, etcd ?? EtcdHealth.Unchecked, gate ?? GateState.Empty).Next(),
             OperationKind.Deploy => Check(operation, state),
             _ => Halt(operation, new(ReasonCode.RegistryError, "its record in the registry is damaged")),
         };

@@ -13,7 +13,7 @@ namespace Coreutil.Fleet.Engine.Runners;
 /// Reboots one machine after the other, and ends with a rebalance. The first pending step has the turn, and the <see cref="RebootMark"/>
 /// in its machine's drain has the stage. Each write is a compare-and-swap of one of the two, so any engine can continue after any write.
 /// </summary>
-internal sealed class RebootOperation(Operation operation, RegistrySnapshot snapshot, ClusterState state, EtcdHealth etcd)
+internal sealed class RebootOperation(Operation operation, RegistrySnapshot snapshot, ClusterState state, EtcdHealth etcd, GateState stored)
 {
     /// <summary>Load balancers notice the drain in this time, and no verdict about the members of etcd can be older.</summary>
     private static readonly TimeSpan _notice = EtcdSurvey.LongestCheck;
@@ -24,7 +24,9 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
     /// <summary>A machine has published its /run/reboot-required after this time.</summary>
     private static readonly TimeSpan _reportDelay = TimeSpan.FromSeconds(4);
 
-    private readonly RebootRules _rules = new(operation.Request, snapshot, state, etcd);
+    private readonly RebootRules _rules = new(operation.Request, snapshot, state, etcd, stored);
+
+    private Gate Gate => _rules.Gate;
 
     private OperationStep Step => operation.Pending[0];
 
@@ -79,7 +81,7 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
         {
             return FindTrouble(drain) is { } trouble
                 ? Wait(ReasonCode.NotHealthy, $"{Name} is back, but {trouble}")
-                : new OperationAction.Advance(operation.FinishFirst(Id), Readiness.Settling);
+                : new OperationAction.Advance(operation.FinishFirst(Id), Readiness.Settling) { Recovered = Id };
         }
 
         if (state.Machines[Id].Instance != Step.Instance)
@@ -151,11 +153,17 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
         var units = state.UnitsOn(state.Machines[Id]);
         var healthy = units.Where(job => !job.Requirements.IsOneTime && Readiness.IsPresumedHealthy(state, Instance.Of(job, Id)));
         var mark = drain.Reboot! with { Stage = RebootStage.Ordered, Units = [.. healthy.Select(job => job.Name)] };
-        return WhenAllowed(new(Id, drain, drain with { Reboot = mark }, _notice));
+        var order = new OperationAction.ChangeDrain(Id, drain, drain with { Reboot = mark }, _notice);
+        return WhenAllowed(order with { Measure = () => Gate.Measure(Id, DowntimeCause.Reboot) });
     }
 
     private OperationAction WhenAllowed(OperationAction.ChangeDrain change)
     {
+        if (Gate.FindOtherHolder(GateState.Reboot) is { } holder)
+        {
+            return Wait(ReasonCode.Conflict, $"{holder} is under way");
+        }
+
         // These have their own limits.
         var runs = state.DataRuns.Where(run => run.From == Id || run.To == Id).Select(run => run.Title);
         if (state.Deployments.Select(one => one.Title).Concat(runs).FirstOrDefault() is { } other)
@@ -175,19 +183,14 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
             return "it is still drained";
         }
 
-        if (state.Machines[Id].Ingress?.Error is { } error)
-        {
-            return $"its ingress does not serve: {error}";
-        }
+        return Gate.FindMissing(Id, Gate.BaselineOf(Id) ?? GuessBaseline());
+    }
 
-        // A user's drain keeps out the units that have lost their place in the shutdown.
-        var troubles =
-            from job in Step.Units.Select(state.Jobs.GetValueOrDefault).OfType<Job>()
-            let trouble = Readiness.FindTrouble(state, Instance.Of(job, Id))
-            where trouble is not null && !(job.NeedsMachine && drain is not null)
-            select $"{job.Name} {trouble}";
-        return new Quorum(snapshot, etcd).FindTrouble(Id) ?? troubles.FirstOrDefault()
-            ?? Primaries.FindMissing(state, Step.Units).FirstOrDefault()?.Text;
+    /// <summary>An engine of 0.6.0 notes only the units of the machine before its order.</summary>
+    private Baseline GuessBaseline()
+    {
+        string[] members = [.. snapshot.MemberMachines.Where(member => member.Value == Id).Select(member => member.Key)];
+        return new(DowntimeCause.Reboot, new() { [Id] = [.. Step.Units] }, members, Ingresses: [Id], Primaries: [.. Step.Units]);
     }
 
     private Operation Skip(OperationStep[] steps, string reason) => operation with

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -11,9 +12,15 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Runners;
 
-/// <summary>Decides whether a machine may reboot. The API asks before the operation, and the engine again before each machine.</summary>
-internal sealed class RebootRules(OperationRequest request, RegistrySnapshot snapshot, ClusterState state, EtcdHealth etcd)
+/// <summary>
+/// Adds to the <see cref="Failover.Gate"/> what only a reboot asks. The API asks before the operation, and the engine again before each
+/// machine.
+/// </summary>
+internal sealed class RebootRules(
+    OperationRequest request, RegistrySnapshot snapshot, ClusterState state, EtcdHealth etcd, GateState stored)
 {
+    public Gate Gate { get; } = new(snapshot, etcd, stored);
+
     /// <summary>Returns a step for each machine, with those that have primaries last.</summary>
     public static (ImmutableArray<OperationStep> Steps, string? Refusal) Plan(OperationRequest request, ClusterState state)
     {
@@ -38,12 +45,34 @@ internal sealed class RebootRules(OperationRequest request, RegistrySnapshot sna
     /// <summary>Returns why the machine must wait for another one, or null. No option overrides this.</summary>
     public string? FindAbsence(string machineId)
     {
-        if (state.Drains.FirstOrDefault(one => one.Key != machineId && one.Value.IsRebooting).Key is { } away)
+        string? member = Gate.Quorum.WhyNeeded(machineId);
+        return Gate.FindAbsence(machineId) ?? (member is null ? null : $"etcd would stop, because {member}: repair or remove it");
+    }
+
+    /// <summary>Returns why the machine may have a member that etcd cannot spare, or null.</summary>
+    public string? FindRisk(string machineId)
+    {
+        // The user has then accepted the pause of an etcd with one or two members, wherever they are.
+        bool isAccepted = request.AcceptsOutages && Gate.Quorum.AreAllHealthy;
+        if (request.IgnoresUnplaced || isAccepted)
         {
-            return $"{DataTexts.Label(away, state)} is not back from its reboot: bring it back, or remove it";
+            return null;
         }
 
-        return new Quorum(snapshot, etcd).WhyNeeded(machineId) is { } member ? $"{member}: repair or remove it" : null;
+        return Gate.Quorum.WhyUnlisted() ?? Gate.Quorum.WhyAtRisk([machineId]);
+    }
+
+    /// <summary>Returns the command of the request with one more option, in quotes.</summary>
+    public string CommandWith(string option)
+    {
+        bool isAll = state.Machines.Keys.All(request.Machines.Contains);
+        (bool IsGiven, string Name)[] options =
+        [
+            (request.OnlyIfRequired, "--if-required"), (request.AcceptsOutages, "--yes"), (request.AcceptsMissing, "--accept-missing"),
+            (request.IgnoresUnplaced, "--ignore-unplaced"), (true, option), (isAll, "--all"),
+        ];
+        var given = options.Where(one => one.IsGiven).Select(one => one.Name);
+        return Hint.Of("reboot", given.Concat(isAll ? [] : request.Machines));
     }
 
     /// <summary>Returns why the machine may not go down once it is drained, or null.</summary>
@@ -57,6 +86,8 @@ internal sealed class RebootRules(OperationRequest request, RegistrySnapshot sna
             .Select(job => job.Service).ToHashSet();
         var staying = state.UnitsOn(state.Machines[machineId]).Where(job => !moving.Contains(job.Name) && elsewhere.Contains(job.Service));
         return FindAbsence(machineId)
+            ?? FindRisk(machineId)
+            ?? Gate.FindOutage(machineId)
             ?? new StopRule(state).WhyNot([.. staying.Select(job => Instance.Of(job, machineId))], request.Limits.MaxUnavailable)
             ?? (request.AcceptsOutages ? null : FindOutages(machineId).FirstOrDefault());
     }

@@ -12,7 +12,7 @@ internal sealed class StepRunner(IRegistry registry, EtcdSurvey? etcd)
 {
     private const int Writers = 16;
 
-    public void Continue(OperationPass pass)
+    public void Continue(OperationPass pass, GateState gate)
     {
         foreach (var restart in pass.State.Restarts)
         {
@@ -35,7 +35,7 @@ internal sealed class StepRunner(IRegistry registry, EtcdSurvey? etcd)
         {
             pass.IsBusy = true;
             var members = operation.Request.Kind == OperationKind.Reboot ? etcd?.Peek() : null;
-            var next = OperationStages.Next(operation, snapshot, pass.State, members);
+            var next = OperationStages.Next(operation, snapshot, pass.State, members, gate);
             if (next.Preparation is { } preparation)
             {
                 pass.Preparations.Add(preparation);
@@ -91,14 +91,34 @@ internal sealed class StepRunner(IRegistry registry, EtcdSurvey? etcd)
 
     private Task<ulong> CarryOutAsync(OperationAction action, CancellationToken cancel) => action switch
     {
-        OperationAction.Advance advance => registry.ChangeOperationAsync(advance.Next, cancel),
+        OperationAction.Advance advance => AdvanceAsync(advance, cancel),
         OperationAction.BeginRestart begin => registry.ChangeRestartAsync(begin.Present, begin.Restart, cancel),
         OperationAction.BeginMove begin => registry.ChangeMoveAsync(null, begin.Move, cancel),
-        OperationAction.ChangeDrain change => registry.ChangeDrainAsync(change.Machine, change.Present, change.Wanted, cancel),
+        OperationAction.ChangeDrain change => ChangeDrainAsync(change, cancel),
         OperationAction.Relaunch relaunch => RelaunchAsync(relaunch, cancel),
         OperationAction.ChangeUnits change => ChangeUnitsAsync(change, cancel),
         _ => throw new InvalidOperationException("unknown action"),
     };
+
+    private async Task<ulong> AdvanceAsync(OperationAction.Advance advance, CancellationToken cancel)
+    {
+        if (advance.Recovered is { } machineId)
+        {
+            await registry.Gate.ForgetAsync([machineId], cancel);
+        }
+
+        return await registry.ChangeOperationAsync(advance.Next, cancel);
+    }
+
+    private async Task<ulong> ChangeDrainAsync(OperationAction.ChangeDrain change, CancellationToken cancel)
+    {
+        if (change.Measure is { } measure)
+        {
+            await registry.Gate.WriteAsync(change.Machine, measure(), cancel);
+        }
+
+        return await registry.ChangeDrainAsync(change.Machine, change.Present, change.Wanted, cancel);
+    }
 
     private async Task<ulong> RelaunchAsync(OperationAction.Relaunch relaunch, CancellationToken cancel)
     {

@@ -41,6 +41,14 @@ public sealed record OperationRequest(OperationKind Kind)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AcceptsOutages { get; init; }
 
+    /// <summary>A reboot does not wait for what is still down after an earlier reboot, setup or removal.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AcceptsMissing { get; init; }
+
+    /// <summary>A reboot takes it that its machines run no member of etcd whose machine is unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IgnoresUnplaced { get; init; }
+
     /// <summary>The JSON reader lets null into lists.</summary>
     [JsonIgnore]
     public bool HasNull => Units.Contains(null) || Machines.Contains(null) || Files.Contains(null);

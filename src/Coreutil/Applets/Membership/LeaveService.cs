@@ -62,7 +62,7 @@ internal sealed class LeaveService(AppletContext daemon, ClusterPlace place, Can
     {
         try
         {
-            // Two removals at once could together cost the quorum.
+            // A repeated request waits for the first one, because the gate takes both for the same command.
             using var turn = await _turns.TakeAsync(stopping);
             using var output = new LineSender(Output, lines);
             using var error = new LineSender(Error, lines);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Removal;
+using Coreutil.Cluster.Rolling;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
@@ -24,13 +25,19 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
 
     private bool MovesData { get; init; }
 
+    private bool AcceptsMissing { get; init; }
+
     public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
     {
         var machine = new Argument<string>("MACHINE") { Description = "the address, host name or ID of the machine" };
         var (force, yes) = (CreateForce(), CreateYes());
         var now = new Option<bool>("--now") { Description = "revoke the machine without a drain, as after a break-in" };
         var data = new Option<bool>("--with-data") { Description = "also move units that have Backup=, together with their data" };
-        var command = new Command("remove", "drain a machine, remove it, and revoke its machine key") { machine, force, now, yes, data };
+        var missing = CreateAcceptMissing();
+        var command = new Command("remove", "drain a machine, remove it, and revoke its machine key")
+        {
+            machine, force, now, yes, data, missing,
+        };
         command.SetAction((parsed, cancel) => ClusterCommand.TryAsync(context, applet, () => RunAsync(parsed, cancel), cancel));
         return command;
 
@@ -41,8 +48,11 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
                 throw new WrongOptionException("--now moves nothing, so it cannot be used with --with-data");
             }
 
-            bool movesData = parsed.GetValue(data);
-            var removal = new RemoveCommand(context, findPlace(parsed), parsed.GetValue(force), cancel) { MovesData = movesData };
+            var removal = new RemoveCommand(context, findPlace(parsed), parsed.GetValue(force), cancel)
+            {
+                MovesData = parsed.GetValue(data),
+                AcceptsMissing = parsed.GetValue(missing),
+            };
             bool asks = context.IsInputTerminal && !parsed.GetValue(yes);
             return removal.RemoveAsync(parsed.GetRequiredValue(machine), drains: !parsed.GetValue(now), asks);
         }
@@ -52,6 +62,9 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         new("--force") { Description = "continue even if the machine has sticky units or data, or the drain fails" };
 
     public static Option<bool> CreateYes() => new("--yes", "-y") { Description = "do not ask, even on a terminal" };
+
+    public static Option<bool> CreateAcceptMissing() =>
+        new("--accept-missing") { Description = "go on without what an earlier reboot, setup or removal has left down" };
 
     internal async Task RemoveAsync(string text, bool drains, bool asks)
     {
@@ -84,13 +97,27 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         }
 
         var removal = new MachineRemoval(place, store, fleet, Report, context.Progress, context.Time);
-        if (drains && await removal.IsAliveAsync(machine, cancel))
+        await using var pass = GatePass.For(store, place.Applet, machine.Id, Report, context.Time);
+        bool isAlive = drains && await removal.IsAliveAsync(machine, cancel);
+
+        // A dead machine takes nothing down, and its removal may be what the holder of the turn waits for.
+        if (isAlive || (drains && machine.Member is { Report.IsHealthy: true }))
+        {
+            await EnterGateAsync(pass, store, machine);
+        }
+
+        if (isAlive)
         {
             await KeepUploadsAsync(store, fleet, machine);
             await DrainAsync(fleet, machine);
 
             // A drain takes time, and can be undone. Another member may have failed meanwhile.
             await PlanAsync(store, machine.Id);
+            if (!isForced)
+            {
+                await pass.RecordAsync(DowntimeCause.Removal, cancel);
+            }
+
             await removal.DismissAsync(machine, cancel);
         }
         else if (machine.Host is not { State: not HostState.Present })
@@ -98,7 +125,30 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
             Report($"if {machine.Label} is switched on, its units stop only when its fleetd runs and reaches a member");
         }
 
-        await ConcludeAsync(machine, await removal.FinishAsync(machine, cancel));
+        string[] secrets = await removal.FinishAsync(machine, cancel);
+
+        // The removal cannot be undone, so an outage fails the next command that takes a machine down.
+        if (isAlive && !isForced && await pass.AwaitRecoveryAsync("add --accept-missing to the next command", cancel) is { } missing)
+        {
+            Report($"warning: {missing}");
+        }
+
+        await ConcludeAsync(machine, secrets);
+    }
+
+    private async Task EnterGateAsync(GatePass pass, ClusterStore store, ListedMachine machine)
+    {
+        await pass.TakeTurnAsync($"the removal of {machine.Label}", cancel);
+        await PlanAsync(store, machine.Id);
+        if (AcceptsMissing)
+        {
+            await pass.AcceptMissingAsync(cancel);
+        }
+
+        if (!isForced)
+        {
+            await pass.AdmitAsync($"run 'coreutil {place.Applet} remove --accept-missing {machine.Id}' on {store.Own.Address}", cancel);
+        }
     }
 
     private async Task<RemovalPlan> PlanAsync(ClusterStore store, string text, bool movesData = false) =>

@@ -23,7 +23,7 @@ internal static class SetupApplet
         CreateCommand = CreateCommand,
         Style = CommandLineStyle.ModernWith(new("""
             Common options: --ingress --private-ports --acme-email --backup --address --group
-            Joining and upgrading: --join --token --wait --force --rolling
+            Joining and upgrading: --join --token --wait --force --rolling --accept-missing
             The ingress: --ingress-ports --ingress-trusted-proxies --ingress-proxy-protocol --ingress-log --acme-url
             An existing etcd 3: --etcd --etcd-ca-file --etcd-cert-file --etcd-key-file --etcd-user --etcd-password-file
             Machines: list check invite token remove leave
@@ -50,10 +50,11 @@ internal static class SetupApplet
             HelpName = "SECRET",
         };
         var isRolling = new Option<bool>("--rolling") { Description = "take turns with other members, and wait for the cluster's health" };
+        var acceptsMissing = RemoveCommand.CreateAcceptMissing();
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group, member.EnableV3,
-            member.Wait, member.ClosePorts, member.AllowPorts, bridges, backup, isRolling,
+            member.Wait, member.ClosePorts, member.AllowPorts, bridges, backup, isRolling, acceptsMissing,
             CreateInvite(context),
             new TokenCommand(context, Declaration.Name, FindPlace, _ => "coreutil setup").Create(),
             LeaveCommand.Create(context, Declaration.Name, FindPlace),
@@ -76,8 +77,9 @@ internal static class SetupApplet
             return LocalCluster.FindChecksAsync(context.Time, cancel);
         }
 
-        Task SetUpAsync(MemberChoices choices, ParseResult parsed, CancellationToken cancel) =>
-            SetupCommand.RunAsync(context, Complete(choices, parsed), parsed.GetValue(backup), parsed.GetValue(isRolling), cancel);
+        Task SetUpAsync(MemberChoices choices, ParseResult parsed, CancellationToken cancel) => SetupCommand.RunAsync(
+            context, Complete(choices, parsed), parsed.GetValue(backup), parsed.GetValue(isRolling),
+            parsed.GetValue(acceptsMissing), cancel);
 
         MemberChoices Complete(MemberChoices choices, ParseResult parsed) =>
             choices with { Etcd = etcd.Read(parsed), Bridges = parsed.GetValue(bridges) };

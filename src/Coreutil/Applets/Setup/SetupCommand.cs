@@ -12,17 +12,22 @@ namespace Coreutil.Applets.Setup;
 internal static class SetupCommand
 {
     internal static async Task RunAsync(
-        AppletContext context, MemberChoices choices, string? backupSecret, bool isRolling, CancellationToken cancel)
+        AppletContext context, MemberChoices choices, string? backupSecret, bool isRolling, bool acceptsMissing, CancellationToken cancel)
     {
         if (backupSecret is { Length: > 0 } && !SecretVersion.IsName(backupSecret))
         {
             throw new WrongOptionException($"--backup is not {SecretVersion.FormOfName}");
         }
 
+        if (acceptsMissing && !isRolling)
+        {
+            throw new WrongOptionException("--accept-missing needs --rolling, because only such a run waits for the cluster");
+        }
+
         RestorePlan.RefuseIfInterrupted(LocalCluster.Root);
         var steps = new SetupSteps(context.ExecutablePath, Report, context.Progress, context.Time);
         var result = isRolling
-            ? await new RollingSetup(Report, context.Time).RunAsync(() => steps.RunAsync(choices, cancel), cancel)
+            ? await new RollingSetup(steps, acceptsMissing, Report, context.Time).RunAsync(choices, cancel)
             : await steps.RunAsync(choices, cancel);
         if (backupSecret is not null)
         {

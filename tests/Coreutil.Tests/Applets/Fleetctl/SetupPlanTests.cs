@@ -1,10 +1,6 @@
 using System.Text.RegularExpressions;
-using Coreutil.Cluster.Removal;
-using Coreutil.Cluster.Rolling;
-using Coreutil.Fleet.Hosts;
 using Coreutil.Fleetctl;
 using Coreutil.Fleetctl.Setup;
-using Coreutil.Tests.Fleet;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
@@ -89,22 +85,6 @@ public sealed class SetupPlanTests : IDisposable
         var plan = Plan(hosts) with { Options = ["--metadata=disk=ssd"] };
 
         Assert.Equal(count, plan.OptionsOf(plan.Hosts[^1]).Length);
-    }
-
-    [Fact]
-    public void An_upgrade_waits_only_for_what_was_healthy()
-    {
-        var cluster = new SketchedCluster();
-        var web = cluster.Run("web", "[Service]\nExecStart=/bin/web");
-        cluster.Fail(cluster.Run("broken", "[Service]\nExecStart=/bin/broken"));
-        cluster.ChangeMachines("m3", machine => machine with { PublicIp = "10.9.9.3" });
-        var before = new ClusterFacts(Roster.Open, cluster.Registry, []);
-        Assert.Empty(RollingSetup.FindMissing(before, before));
-
-        cluster.Fail(web);
-        cluster.Lose("m3");
-
-        Assert.Equal(["10.9.9.3", "web.service"], RollingSetup.FindMissing(before, before with { Registry = cluster.Registry }));
     }
 
     [Theory]

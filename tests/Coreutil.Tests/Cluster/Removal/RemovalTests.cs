@@ -202,6 +202,30 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Only_the_removal_of_a_running_machine_waits_for_the_turn()
+    {
+        var first = await _nodes.StartAsync(_nodes.Request("a"));
+        var running = await _nodes.JoinAsync(first, "r", isWorker: true);
+        var dead = await _nodes.JoinAsync(first, "d", isWorker: true);
+        await _nodes.StopAsync(dead);
+        using var store = StoreOf(first);
+        await store.Keys.SetAsync(store.Paths.Turn, "10.0.0.3", new(), Cancel);
+
+        await SucceedAsync(RunAsync(first, $"remove {IdOf(dead)}"));
+        var said = new SharedText();
+        string[] words = ["coreutil", "node", "remove", IdOf(running), "--data-dir", first.DataDirectory];
+        var removal = Multicall.RunAsync(AppletTable.All, Context(said, said), words, Cancel);
+        await Eventually.IsTrueAsync(() => said.ToString().Contains("for the setup of 10.0.0.3", StringComparison.Ordinal), said.ToString);
+        Assert.Equal(HostState.Present, (await store.Roster.ReadAsync(Cancel)).Hosts[IdOf(running)].State);
+        await store.Keys.DeleteIfPresentAsync(store.Paths.Turn, Cancel);
+
+        Assert.True(await removal == 0, said.ToString());
+        Assert.Contains("as healthy as before", said.ToString(), StringComparison.Ordinal);
+        var gate = await new GateStore(store.Keys, store.Paths).ReadAsync(Cancel);
+        Assert.Equal((null, 0), (gate.Holder, gate.Baselines.Count));
+    }
+
+    [Fact]
     public async Task A_member_that_etcdctl_removes_is_revoked_too()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));

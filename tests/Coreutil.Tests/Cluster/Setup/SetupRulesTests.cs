@@ -59,7 +59,7 @@ public sealed class SetupRulesTests
     [InlineData("---", null)]
     [InlineData("+??", null)]
     [InlineData("++++-", null)]
-    [InlineData("+++--", "10.0.0.4 and 10.0.0.5")]
+    [InlineData("+++--", "10.0.0.4 is not healthy")]
     [InlineData("+--", null)]
     [InlineData("+?-", "10.0.0.3 is not healthy")]
     [InlineData("+++-", "10.0.0.4 is not healthy")]

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Overview;
@@ -65,19 +67,47 @@ public sealed class EtcdSurveyTests
     }
 
     [Theory]
-    [InlineData("m1", "10.0.0.2", 1ul)] // the name decides first
-    [InlineData("m9", "10.0.0.2", 2ul)]
-    [InlineData("m9", "10.0.0.3", null)] // two members have this address
-    [InlineData("m9", "127.0.0.1", null)]
-    [InlineData("m9", "10.0.0.9", null)]
-    public void A_machine_finds_the_member_on_its_host_by_name_or_address(string id, string ip, ulong? member)
+    [InlineData("m1", "10.0.0.2", "", 1ul)] // the name decides first
+    [InlineData("m9", "10.0.0.2", "10.1.0.6", 2ul)] // and then the public address
+    [InlineData("m9", "10.0.0.3", "", null)] // two members have this address
+    [InlineData("m9", "127.0.0.1", "", null)]
+    [InlineData("m9", "10.0.0.9", "10.1.0.9", null)]
+    [InlineData("m9", "10.0.0.5", "", 5ul)]
+    [InlineData("m9", "10.0.0.9", "10.1.0.5", 5ul)]
+    [InlineData("m9", "10.0.0.9", "10.1.0.6", 6ul)]
+    [InlineData("n7", "10.0.0.9", "", 7ul)] // only its own host resolves a name to loopback
+    public async Task A_machine_finds_the_member_on_its_host_by_name_or_address(string id, string ip, string second, ulong? member)
     {
         Member[] members =
         [
             new(1, "m1", ["http://127.0.0.1:2380"], []), new(2, "b", ["https://10.0.0.2:2380"], []),
             new(3, "c", ["http://10.0.0.3:2380"], []), new(4, "d", ["http://10.0.0.3:2480"], []),
+            new(5, "e", ["http://n5.example.test:2380"], []), new(6, "f", ["http://10.1.0.6:2380"], []),
+            new(7, "g", ["http://n7.example.test:2380"], []),
         ];
+        var machine = Fleets.Machine(id) with { PublicIp = ip, HostName = id };
+        IPAddress[] local = second.Length > 0 ? [IPAddress.Parse(second)] : [];
 
-        Assert.Equal(member, MemberHosts.FindMemberOn(Fleets.Machine(id) with { PublicIp = ip }, [.. members])?.Id);
+        Assert.Equal(member, (await MemberHosts.FindMemberOnAsync(machine, local, [.. members], ResolveAsync))?.Id);
     }
+
+    [Fact]
+    public async Task A_name_that_is_unknown_fails_the_search_only_if_no_other_member_fits()
+    {
+        Member[] members = [new(1, "a", ["http://gone.example.test:2380"], []), new(5, "e", ["http://n5.example.test:2380"], [])];
+
+        Assert.Equal(5ul, (await FindAsync("10.0.0.5"))?.Id);
+        await Assert.ThrowsAsync<SocketException>(() => FindAsync("10.0.0.1"));
+
+        Task<Member?> FindAsync(string ip) =>
+            MemberHosts.FindMemberOnAsync(Fleets.Machine("m") with { PublicIp = ip }, local: [], [.. members], ResolveAsync);
+    }
+
+    private static Task<IPAddress[]> ResolveAsync(string host) => host switch
+    {
+        "gone.example.test" => Task.FromException<IPAddress[]>(new SocketException((int)SocketError.HostNotFound)),
+        "n5.example.test" => Task.FromResult<IPAddress[]>([IPAddress.Parse("10.0.0.5"), IPAddress.Parse("10.1.0.5")]),
+        "n7.example.test" => Task.FromResult<IPAddress[]>([IPAddress.Parse("127.0.1.1")]),
+        _ => Task.FromResult<IPAddress[]>([IPAddress.Parse(host)]),
+    };
 }

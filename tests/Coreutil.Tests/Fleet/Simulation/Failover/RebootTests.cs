@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 
@@ -70,6 +72,7 @@ public sealed class RebootTests : IDisposable
         // The machine is a worker, so only the mark of its reboot tells that it is missed.
         Fleet.Type("destroy db@1 db@2 db@3");
         _site.Members.Clear();
+        _site.Members.Add("elsewhere");
         _site.StaysAway = "m1";
         Fails("reboot --all --timeout 1m", "m1 is not back (after 1m0s)");
         Fleet.Pass(700);
@@ -93,15 +96,111 @@ public sealed class RebootTests : IDisposable
     }
 
     [Fact]
-    public void No_option_reboots_a_member_while_another_one_is_down_and_a_drain_warns()
+    public void No_option_reboots_a_member_that_the_quorum_needs_and_a_drain_warns()
     {
         _site.Down.Add("m3");
         Fleet.Pass(5);
 
-        Fails("reboot --yes m2", "the member of etcd on m3 is not healthy");
+        Fails("reboot --yes --accept-missing --ignore-unplaced m2", "the member of etcd on m3 is not healthy");
         const string Warning = "WARNING: etcd is down while m2 is off: it has no quorum, because the member of etcd on m3 is not healthy";
         Assert.Contains(Warning, Fleet.Type("drain --dry-run m2"), StringComparison.Ordinal);
         Assert.Contains(Warning, Fleet.Type("drain m2"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_unplaced_member_blocks_while_one_more_loss_would_cost_the_quorum()
+    {
+        const string Unplaced = "fleet cannot tell which machine runs the member of etcd at m1 or m2 or m3";
+        _site.AreMembersPlaced = false;
+        Fleet.Pass(5);
+        Fleet.Type("status --failover --machine m2").Says($"  Warning: {Unplaced}\n");
+        Fleet.Type("drain --dry-run m2").Says($"WARNING: {Unplaced}\n");
+        Fleet.Type("reboot m2");
+
+        _site.Members[2] = "elsewhere";
+        _site.Down.Add("elsewhere");
+        Fleet.Pass(5);
+        Fleet.Type("status --failover --machine m3").Says("one more loss would cost the quorum (2 of 3 members healthy)");
+        Fleet.Type(WayOn(Fleet.Expect(1, "reboot --yes m3"), "reboot --yes --ignore-unplaced m3"));
+        Assert.Equal(["m2", "m3"], _site.Reboots);
+    }
+
+    [Theory]
+    [InlineData(1, "--yes", "one more loss would cost the quorum")]
+    [InlineData(0, "--ignore-unplaced", "etcd does not list its members")]
+    public void A_small_or_unlisted_etcd_elsewhere_needs_an_option(int members, string option, string reason)
+    {
+        _site.AreMembersPlaced = false;
+        _site.Members.RemoveRange(members, 3 - members);
+        Fleet.Pass(5);
+
+        Fails("reboot m2", reason);
+        Fleet.Type($"reboot {option} m2");
+    }
+
+    [Fact]
+    public void A_member_that_fails_during_the_drain_of_a_machine_without_a_known_member_keeps_the_order_back()
+    {
+        _site.AreMembersPlaced = false;
+        Fleet.Type("reboot --yes --no-block --timeout 1m m2");
+        UntilStage("m2", RebootStage.Draining);
+        _site.Down.Add("m3");
+        Fleet.Until(() => !Reboot.IsOpen);
+
+        Reboot.Reason!.Text.Says("one more loss would cost the quorum");
+        Assert.Empty(_site.Reboots);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_repeated_reboot_does_not_pass_an_outage_until_it_is_repaired_or_accepted(bool isRepaired)
+    {
+        Fleet.StartOn("m2", ScriptedFleet.Text("cache", "Sticky=true\nCheck=http://:81/"), "cache");
+        (_site["m2"].NeedsReboot, _site["m3"].NeedsReboot) = (true, true);
+        Fleet.Pass(5);
+        Fleet.Type("reboot --if-required --all --no-block --timeout 2m");
+        UntilStage("m2", RebootStage.Away);
+        _site["m2"].Host.Sick = "cache";
+        Fleet.Until(() => !Reboot.IsOpen);
+        Fleet.Pass(700);
+
+        Fails("reboot --timeout 1m m2", "m2 is back, but cache.service fails its check");
+        string refusal = Fleet.Expect(1, "reboot --if-required --all");
+        refusal.Says("the cluster has not recovered from the reboot of m2: cache.service fails its check");
+        _site["m2"].Host.Sick = isRepaired ? null : "cache";
+        Fleet.Pass(10);
+        Fleet.Type(isRepaired ? "reboot --if-required --all" : WayOn(refusal, "reboot --if-required --accept-missing --all"));
+
+        Assert.Equal(["m2", "m2", "m3"], _site.Reboots);
+        Assert.All(Fleet.Machines, machine => Assert.Null(Fleet.Store[Fleet.Paths.Baseline(machine.Id)]));
+    }
+
+    [Fact]
+    public void A_reboot_shares_its_turn_with_the_setup_of_an_earlier_release()
+    {
+        Fleet.Do(cancel => Fleet.Store.SetAsync(Fleet.Paths.Turn, "10.0.0.3", new(TimeSpan.FromMinutes(2)), cancel));
+        Fleet.Type("reboot --no-block m2");
+        Fleet.Pass(100);
+        Assert.Empty(Fleet.Registry.Drains);
+
+        UntilStage("m2", RebootStage.Draining);
+        Fleet.Until(() => !Reboot.IsOpen || Fleet.Store[Fleet.Paths.Turn] != GateState.Reboot);
+        Assert.Equal(OperationPhase.Done, Reboot.Phase);
+        Fleet.Pass(2);
+        Assert.Null(Fleet.Store[Fleet.Paths.Turn]);
+    }
+
+    [Fact]
+    public void A_machine_that_an_earlier_engine_has_rebooted_must_get_its_units_back()
+    {
+        Fleet.Type("reboot --no-block --timeout 2m m2");
+        UntilStage("m2", RebootStage.Away);
+        Fleet.Do(cancel => Fleet.User.Gate.ForgetAsync(["m2"], cancel));
+        _site["m2"].Host.Sick = "v1";
+        Fleet.Until(() => !Reboot.IsOpen);
+
+        Reboot.Reason!.Text.Says("m2 is back, but db@2.service fails its check");
     }
 
     [Theory]
@@ -231,6 +330,12 @@ public sealed class RebootTests : IDisposable
     }
 
     public void Dispose() => _site.Dispose();
+
+    private static string WayOn(string refusal, string expected)
+    {
+        Assert.Equal(expected, Regex.Match(refusal, "go on with 'fleetctl (.*)'").Groups[1].Value);
+        return expected;
+    }
 
     private void UntilStage(string id, RebootStage stage) =>
         Fleet.Until(() => Fleet.Registry.Drains.GetValueOrDefault(id)?.Reboot?.Stage == stage);

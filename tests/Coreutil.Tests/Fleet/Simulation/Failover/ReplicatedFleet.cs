@@ -39,6 +39,9 @@ internal sealed class ReplicatedFleet : IDisposable
     /// <summary>The machines whose member of etcd is not healthy.</summary>
     public HashSet<string> Down { get; } = [];
 
+    /// <summary>False: no machine has found its member.</summary>
+    public bool AreMembersPlaced { get; set; } = true;
+
     public List<string> Reboots { get; } = [];
 
     public string? StaysAway { get; set; }
@@ -83,7 +86,8 @@ internal sealed class ReplicatedFleet : IDisposable
         Assert.All(_shutdowns, shutdown => Assert.Null(shutdown.Exception));
     }
 
-    private MemberRow DescribeMember(string id) => new(id, id, id, id, Down.Contains(id) ? MemberRow.Unhealthy : MemberRow.Healthy, "");
+    private MemberRow DescribeMember(string id) =>
+        new(id, id, id, AreMembersPlaced ? id : "", Down.Contains(id) ? MemberRow.Unhealthy : MemberRow.Healthy, "");
 
     private void HandOver(SimulatedMachine machine, SimulatedUnit unit)
     {
@@ -104,7 +108,7 @@ internal sealed class ReplicatedFleet : IDisposable
     /// <summary>The member needs longer than fleetd and the units.</summary>
     private async Task RebootAsync(SimulatedMachine machine)
     {
-        Assert.Empty(Down);
+        Assert.DoesNotContain(Fleet.Machines, other => Down.Contains(other.Id));
         Down.Add(machine.Id);
         Reboots.Add(machine.Id);
         machine.Host.IsHostStopping = true;
