@@ -77,7 +77,7 @@ groups:
 
       - alert: FleetUnitNotRunning
         expr: |
-          max by (job, unit) (fleet_unit_state{state=~"pending|starting|restarting|unready|inactive|lost"})
+          max by (job, unit) (fleet_unit_state{state=~"pending|starting|restarting|unready|inactive|lost|unknown"})
           and max by (job, unit) (fleet_unit_wanted) > 0
         for: 10m
         labels:
@@ -224,6 +224,41 @@ groups:
           severity: critical
         annotations:
           summary: "The firewall of the machine {{ $labels.subject }} keeps a container from its Connect=. See 'fleetctl alerts'."
+
+      - alert: ServiceUnreachable
+        expr: max by (job, subject) (fleet_alert{name="ServiceUnreachable"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "Connect= cannot reach an instance: {{ $labels.subject }}. See 'fleetctl alerts'."
+
+      - alert: FleetPrimaryChanged
+        expr: max by (job, subject) (fleet_alert{name="FleetPrimaryChanged"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.subject }} has a new primary that nobody has asked for. See 'fleetctl alerts'."
+
+      - alert: FleetMachineStalled
+        expr: max by (job, subject) (fleet_alert{name="FleetMachineStalled"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "A part of the machine {{ $labels.subject }} hangs. See 'fleetctl alerts'."
+
+      - alert: LinkIsDown
+        expr: max by (job, subject) (fleet_alert{name="LinkIsDown"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "The network interface {{ $labels.subject }} has lost its link. See 'fleetctl alerts'."
+
+      - alert: DaemonRestarted
+        expr: max by (job, subject) (fleet_alert{name="DaemonRestarted"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "The watchdog has restarted {{ $labels.subject }}. See 'fleetctl alerts'."
 
       - alert: FleetUnitUnhealthy
         expr: max by (job, subject) (fleet_alert{name="FleetUnitUnhealthy"})

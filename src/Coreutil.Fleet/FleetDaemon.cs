@@ -60,6 +60,9 @@ public sealed class FleetDaemon : IAsyncDisposable
     public bool IsRemoved =>
         _server.Task is { IsCompletedSuccessfully: true, Result.Completion.Exception.InnerException: MachineRemovedException };
 
+    /// <summary>False if only a new process would help. It is true during a start and a reload, however long they take.</summary>
+    public bool IsAlive => _server.Task is not { IsCompletedSuccessfully: true, Result.IsHung: true };
+
     /// <summary>Opens the API, then starts all other parts.</summary>
     /// <param name="config">The configuration.</param>
     /// <param name="manager">The unit manager of this machine.</param>

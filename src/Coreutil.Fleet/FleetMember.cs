@@ -21,6 +21,7 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Stalls;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -99,9 +100,6 @@ internal sealed class FleetMember
     private static readonly TimeSpan _retry = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _shortestPurge = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _longestPurge = TimeSpan.FromHours(1);
-
-    /// <summary>Long enough for an upgrade or for the repair of a configuration.</summary>
-    private static readonly TimeSpan _absence = TimeSpan.FromMinutes(10);
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly FleetConfig _config;
@@ -253,6 +251,7 @@ internal sealed class FleetMember
                 FailingRoutes = [.. failing.Select(route => route.Address)],
                 FailedVisits = failing,
                 BlockedConnections = _probes?.Blocked ?? [],
+                UnreachableEndpoints = Proxies?.UnreachableServices ?? [],
                 Kills = _memory?.Kills,
             };
             machine = machine with { Vitals = vitals, CanReboot = _reboots is not null, NeedsReboot = _reboots?.IsRequired() == true };
@@ -317,6 +316,28 @@ internal sealed class FleetMember
         RunRegisteredAsync(_engine.RunAsync, cancel),
     ];
 
+    /// <summary>Returns the loops of <see cref="Run"/>. One that this machine lacks is null.</summary>
+    public WatchedPart?[] ListParts() =>
+    [
+        WatchedPart.VitalLoop(_publisher.Progress, "publishes the states of units") with
+        {
+            HidesStates = true,
+            IsWorthRestart = () => !_publisher.HasLocalFailure,
+        },
+        WatchedPart.VitalLoop(_checks.Progress, "runs the checks") with { HidesStates = true },
+        WatchedPart.VitalLoop(Agent.Progress, "starts and stops units"),
+        WatchedPart.VitalLoop(Presence.Progress, "sends heartbeats") with { WorksWithoutStore = true },
+        WatchedPart.Loop(_engine.Progress, "places units"),
+        WatchedPart.Loop(Proxies?.IngressProgress, "updates the ingress"),
+        WatchedPart.Loop(Proxies?.ConnectProgress, "updates the proxy of Connect="),
+        WatchedPart.Loop(_probes?.Progress, "tries Connect= from containers"),
+        WatchedPart.Loop(_filter?.Progress, "keeps ports private"),
+        WatchedPart.Loop(_memory?.Progress, "watches the memory"),
+        WatchedPart.Loop(_reboots?.Progress, "takes orders to reboot"),
+        WatchedPart.Chore(_engineCare?.Progress, "removes unused images"),
+        WatchedPart.Chore(_previews?.Progress, "deletes the data of previews"),
+    ];
+
     /// <summary>Leaves the cluster. Called after the active parts have ended.</summary>
     public async Task LeaveAsync(LeaveMode mode)
     {
@@ -342,7 +363,7 @@ internal sealed class FleetMember
             }
             else if (mode == LeaveMode.Keep)
             {
-                await Registry.HoldMachineAsync(_id, _absence, cancel);
+                await Registry.HoldMachineAsync(_id, Holds.Absence, cancel);
                 await TellLeavingAsync(cancel);
             }
 

@@ -21,6 +21,7 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Stalls;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Coreutil.Units.Systemd;
@@ -49,6 +50,9 @@ public sealed class FleetServer : IAsyncDisposable
     // The loops that follow the members of etcd, the roster, the uploads and the alerts.
     private readonly List<Func<CancellationToken, Task>> _memberLoops = [];
 
+    private readonly List<WatchedPart> _watched = [];
+    private readonly StallWatch _stalls;
+
     private readonly CancellationTokenSource _stopWatches = new();
     private readonly CancellationTokenSource _stopLoops = new();
     private Task _watching = Task.CompletedTask;
@@ -69,7 +73,13 @@ public sealed class FleetServer : IAsyncDisposable
         var key = worker is null ? ReadSecretKey(config) : null;
         var engine = new MachineEngine(config);
         var disks = new MountedDisks(Path.GetFullPath(config.StateDirectory), Path.GetFullPath(config.FetchDirectory));
-        var vitals = new VitalsLoop(config, disks.Measure, isMember: roster is not null && worker is null, time);
+        var vitals = new VitalsLoop(config, disks.Measure, isMember: roster is not null && worker is null, time)
+        {
+            ListLinks = NetworkLinks.List,
+            ListRestarts = () => WatchdogRestarts.Read(),
+        };
+        var trials = new MachineTrials(Path.GetFullPath(config.StateDirectory), manager, time);
+        _stalls = new(_watched, () => _member!.Watch.HasRecentBeat(config.AgentTtl), time, log);
         _id = ReadMachine().Id;
         if (roster is not null && roster.Own.Id != _id)
         {
@@ -121,7 +131,8 @@ public sealed class FleetServer : IAsyncDisposable
         if (config.Ingress.IsEnabled)
         {
             var store = new CertificateStore(registry, keys, paths, secretKeys, time);
-            _memberLoops.Add(new CertificateLoop(config.Ingress, _id, registry, store, time, log).RunAsync);
+            var certificates = new CertificateLoop(config.Ingress, _id, registry, store, time, log);
+            AddLoop(certificates.RunAsync, WatchedPart.Loop(certificates.Progress, "orders certificates"));
         }
 
         if (config.EtcdPeers)
@@ -132,11 +143,20 @@ public sealed class FleetServer : IAsyncDisposable
 
         var secrets = new StoredSecrets(secretKeys, registry);
         var alerts = new AlertGround(registry, keys, paths, secrets, new(time), Environment.MachineName, time);
-        _memberLoops.Add(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel));
+        AddLoop(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel), WatchedPart.Loop(vitals.Progress, "measures the disks"));
+        AddLoop(trials.RunAsync, trials.Parts);
+        AddLoop(cancel => _stalls.RunAsync(_member.Presence.OnChanged, cancel), _member.ListParts());
+        Watch(
+            WatchedPart.Chore(_files.Progress, "copies and removes uploads"),
+            WatchedPart.Loop(_events.Progress, "records events"),
+            WatchedPart.Loop(_hosts.Progress, "records the hosts"),
+            WatchedPart.Loop(_changes.Progress, "records who changed what"));
         if (!config.DisableEngine)
         {
-            _memberLoops.Add(new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log).RunAsync);
-            _memberLoops.Add(new PreviewLoop(registry, IsLeader, _changes.Add, time).RunAsync);
+            var alertLoop = new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log);
+            AddLoop(alertLoop.RunAsync, WatchedPart.Loop(alertLoop.Progress, "sends alerts"));
+            var previews = new PreviewLoop(registry, IsLeader, _changes.Add, time);
+            AddLoop(previews.RunAsync, WatchedPart.Loop(previews.Progress, "ends previews"));
         }
 
         var parts = new FleetApiParts(
@@ -174,7 +194,7 @@ public sealed class FleetServer : IAsyncDisposable
 
         MachineState ReadMachine()
         {
-            var machine = LocalMachine.Read(config, instance) with { Disk = disk, Vitals = vitals.Current };
+            var machine = LocalMachine.Read(config, instance) with { Disk = disk, Vitals = _stalls.Complete(vitals.Current) };
             string? keyId = key?.Id ?? worker?.SecretKeyId;
             return machine with
             {
@@ -191,6 +211,9 @@ public sealed class FleetServer : IAsyncDisposable
 
     /// <summary>Completes when the server is stopped. Fails if a part of it failed unexpectedly.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
+
+    /// <inheritdoc cref="StallWatch.IsHung"/>
+    public bool IsHung => _stalls.IsHung;
 
     public EngineMetrics Metrics => _member.Metrics;
 
@@ -297,6 +320,14 @@ public sealed class FleetServer : IAsyncDisposable
 
     /// <summary>Returns the state of this machine's units as JSON, with upstream fleet's names. SIGUSR1 prints it.</summary>
     public string DumpState() => System.Text.Encoding.UTF8.GetString(JsonWriting.CollectObject(WriteState, new() { Indented = true }));
+
+    private void AddLoop(Func<CancellationToken, Task> run, params IEnumerable<WatchedPart?> parts)
+    {
+        _memberLoops.Add(run);
+        Watch(parts);
+    }
+
+    private void Watch(params IEnumerable<WatchedPart?> parts) => _watched.AddRange(parts.OfType<WatchedPart>());
 
     private void WriteState(Utf8JsonWriter json)
     {

@@ -154,7 +154,7 @@ public sealed class ProxyServer : IAsyncDisposable
             Drained = _backends.Drained,
             Settled = _backends.Settled,
             Totals = request.WithTotals && _ingress is not null ? _ingress.ReadTotals() : [],
-            Unreachable = _backends.Unreachable,
+            Unreachable = _backends.FindUnreachable(),
         };
         await connection.WriteAsync(status, ProxyJson.Default.ProxyStatus, cancel);
     }

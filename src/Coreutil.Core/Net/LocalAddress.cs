@@ -47,12 +47,17 @@ public static class LocalAddress
     {
         var all = NetworkInterfaces.List()
             .Where(network => network.OperationalStatus != OperationalStatus.Down && network.NetworkInterfaceType != NetworkInterfaceType.Loopback)
-            .Where(network => !Directory.Exists($"/sys/class/net/{network.Name}/bridge"))
+            .Where(network => !IsBridge(network))
             .SelectMany(network => network.GetIPProperties().UnicastAddresses)
             .Select(address => address.Address)
-            .Where(address => !address.IsIPv6LinkLocal && !address.ToString().StartsWith("169.254.", StringComparison.Ordinal));
+            .Where(address => !IsLinkLocal(address));
         return [.. new[] { Towards(DocumentationAddress, 9) }.OfType<IPAddress>().Concat(all).Distinct()];
     }
+
+    public static bool IsBridge(NetworkInterface network) => Directory.Exists($"/sys/class/net/{network.Name}/bridge");
+
+    public static bool IsLinkLocal(IPAddress address) =>
+        address.IsIPv6LinkLocal || address.ToString().StartsWith("169.254.", StringComparison.Ordinal);
 
     /// <summary>Returns the address that this machine uses towards another one, or null if there is no route. Connecting a datagram socket asks the kernel for the route and sends nothing.</summary>
     public static IPAddress? Towards(string host, int port)

@@ -33,7 +33,7 @@ public sealed partial record Terminal(int Columns, bool HasColour)
     {
         "active" or "running" or "healthy" => Paint(text, "32"),
         "activating" or "deactivating" or "auto-restart" or "pending" or "unready" or "drained" or "away" or "skipped" => Paint(text, "33"),
-        "failed" or "lost" or "not-found" or "bad-setting" or "unhealthy" or "unreachable" => Paint(text, "31"),
+        "failed" or "lost" or "not-found" or "bad-setting" or "unhealthy" or "unreachable" or "stalled" => Paint(text, "31"),
         _ => text,
     };
 

@@ -37,6 +37,8 @@ public sealed class AgentLoop(
     private bool _isPurging;
     private bool _isDistrusting;
 
+    public LoopProgress Progress { get; } = new();
+
     public TimeSpan? Fence => settings.Fence;
 
     /// <summary>True if the cluster may have given this machine's units to other machines.</summary>
@@ -59,6 +61,7 @@ public sealed class AgentLoop(
                 var orders = watch.Orders;
                 if (watch.IsLive)
                 {
+                    using var pass = Progress.BeginPass();
                     await ReconcileAsync(orders, cancel);
                 }
 
@@ -388,6 +391,11 @@ public sealed class AgentLoop(
         await Waiting.EachAsync(tasks.Where(task => !skipped.Contains(task.UnitName)), Writers, async task =>
         {
             bool isDone = await RunAsync(task, cancel);
+            if (isDone)
+            {
+                Progress.Stamp();
+            }
+
             lock (_lock)
             {
                 _isReloadDue |= task is AgentTask.Load or AgentTask.Bar;

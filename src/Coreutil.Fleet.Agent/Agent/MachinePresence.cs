@@ -22,6 +22,8 @@ public sealed class MachinePresence(
     // The index of this machine's last write, or 0 before the first one.
     private ulong _index;
 
+    public LoopProgress Progress { get; } = new();
+
     public bool IsRegistered => Volatile.Read(ref _isRegistered);
 
     /// <summary>The address of this machine at its last heartbeat.</summary>
@@ -49,6 +51,7 @@ public sealed class MachinePresence(
         {
             try
             {
+                Progress.Begin();
                 _changed = Waiting.NewSignal();
                 var machine = readMachine();
                 NoteAddress(machine);
@@ -69,6 +72,7 @@ public sealed class MachinePresence(
 
                     watch.OnBeat(sentAt);
                     Remember(sentAt);
+                    Progress.End();
                     await WaitForNextBeatAsync(sentAt, cancel);
                     continue;
                 }
@@ -76,6 +80,7 @@ public sealed class MachinePresence(
                 Volatile.Write(ref _isRegistered, false);
                 watch.OnBeatLost(isReplaced: wasRegistered || watch.IsReplaced);
                 log.DuplicateMachine(machine.Id, pause);
+                Progress.End();
                 await Task.Delay(pause, time, cancel);
             }
             catch (Exception unreachable) when (unreachable is EtcdException or EtcdUnavailableException or EtcdProtocolException)
@@ -94,6 +99,7 @@ public sealed class MachinePresence(
                 IsStoreFull = unreachable is EtcdException { IsStoreFull: true };
                 Volatile.Write(ref _isRegistered, false);
                 watch.OnBeatLost(watch.IsReplaced);
+                Progress.End();
 
                 // The engine waits only one TTL for this machine after an outage, and the watch may need as long to reconnect.
                 await WaitForStoreAsync(pause < ttl / 4 ? pause : ttl / 4, cancel);

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Microsoft.Extensions.Logging;
 
@@ -11,11 +12,14 @@ public sealed partial class RebootOrders(
 
     public required Func<bool> IsRequired { get; init; }
 
+    public LoopProgress Progress { get; } = new();
+
     /// <param name="onChanged">Called when <see cref="IsRequired"/> has another answer.</param>
     public async Task RunAsync(Action onChanged, CancellationToken cancel)
     {
         for (bool wasRequired = false, wasOrdered = false; ; await Task.Delay(_poll, time, cancel))
         {
+            using var pass = Progress.BeginPass();
             if (IsRequired() != wasRequired)
             {
                 wasRequired = !wasRequired;

@@ -278,20 +278,8 @@ public sealed class UnitHealth(
         ? checks.Follow(state.UnitName, target, isInherited: _familiar.Add(state.UnitName))
         : new(Trouble: null);
 
-    private CheckTarget? FindTarget(LocalUnit unit, ServiceSettings settings, PublishedState state)
-    {
-        if (settings.Check is not { } url || ServiceAddress.Find(url.Port, state.Container, readHost()) is not { } address)
-        {
-            return null;
-        }
-
-        // A container that is published only on another address must fail its check, because no proxy would reach it.
-        address = unit.Service.EndpointPort == url.Port ? address with { Host = readHost() } : address;
-        string host = Uri.CheckHostName(address.Host) == UriHostNameType.Unknown ? "127.0.0.1" : address.Host;
-        var port = url.Host == ServiceSettings.OwnHost ? UnitEndpoint.FindProgramPort(unit.Container, state, address.Port) : null;
-        url = url.Host == ServiceSettings.OwnHost ? new UriBuilder(url) { Host = host, Port = address.Port }.Uri : url;
-        return new(url, settings, port, state.State.Restarts + (state.Container?.Restarts ?? 0));
-    }
+    private CheckTarget? FindTarget(LocalUnit unit, ServiceSettings settings, PublishedState state) =>
+        CheckTargets.Find(settings, state, readHost(), unit.Container);
 
     private async Task<string?> AnnounceAsync(LocalUnit unit, PublishedState state, CancellationToken cancel) =>
         KeyOf(unit) is not { } key ? null : ServiceAddress.Find(unit.Service.Port, state.Container, readHost()) switch

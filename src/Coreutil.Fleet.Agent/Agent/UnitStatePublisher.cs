@@ -4,6 +4,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Microsoft.Extensions.Logging;
@@ -46,6 +47,12 @@ public sealed class UnitStatePublisher(
     // The units of the last complete publication, if only the unit manager can change their states.
     private volatile ImmutableSortedDictionary<string, LocalUnit>? _calmUnits;
 
+    /// <summary>A publication that fails on this machine is no progress, because it leaves the states as old as a hang does.</summary>
+    public LoopProgress Progress { get; } = new();
+
+    /// <summary>The last publication has failed, and not because of the store.</summary>
+    public bool HasLocalFailure { get; private set; }
+
     /// <summary>Null if no fence is configured.</summary>
     public FencePromise? Promise { get; init; }
 
@@ -67,6 +74,7 @@ public sealed class UnitStatePublisher(
         for (bool isDue = false; ;)
         {
             await Waiting.AnyAsync(time, _longestPause, cancel, changed, health.RoleChanged);
+            Progress.Begin();
             if (changed.IsCompleted)
             {
                 // The next wait begins before the states are read, so that no change falls between the two.
@@ -89,6 +97,11 @@ public sealed class UnitStatePublisher(
             {
                 // The next look at the units confirms their keys for the next renewal, and writes the lost ones again.
                 await TryAsync(async () => isDue |= await health.RenewAsync(cancel));
+            }
+
+            if (!HasLocalFailure)
+            {
+                Progress.End();
             }
         }
     }
@@ -118,6 +131,7 @@ public sealed class UnitStatePublisher(
             await Waiting.EachAsync(gone, Writers, name => RemoveAsync(name, layout, cancel));
             _withdrawn.Clear();
             _lastFailure = null;
+            HasLocalFailure = false;
             bool needsPolling = layout != RegistryLayout.Native || retries.IsWaiting || current.Values.Any(unit => !unit.IsPlain);
             bool hasTrouble = _published.Any(last => last.Value.Content.State.Trouble is not null);
             _calmUnits = needsPolling || hasTrouble ? null : current;
@@ -125,6 +139,7 @@ public sealed class UnitStatePublisher(
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
             _isOutOfSpace = failure is EtcdException { IsStoreFull: true };
+            HasLocalFailure = !ExpectedFailure.IsOfStore(failure);
             TellFailure(failure.Message);
         }
     }
@@ -232,6 +247,11 @@ public sealed class UnitStatePublisher(
                 if (writes.Count == Writers)
                 {
                     await writes.Dequeue();
+                }
+
+                if (!HasLocalFailure)
+                {
+                    Progress.Stamp();
                 }
 
                 // The state was read after the unit. If the agent has started or stopped the unit since, the two may not belong together.

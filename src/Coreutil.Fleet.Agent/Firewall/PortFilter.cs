@@ -46,15 +46,20 @@ public sealed partial class PortFilter(
     /// <summary>Returns the address from which this machine would call a host and port.</summary>
     public Func<string, int, IPAddress?> FindAddressTowards { get; init; } = LocalAddress.Towards;
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; )
         {
             var changed = roster.Changed;
-            await PassAsync(cancel);
-            if (_record is not null)
+            using (Progress.BeginPass())
             {
-                await filtered.ForgetEndedAsync(cancel);
+                await PassAsync(cancel);
+                if (_record is not null)
+                {
+                    await filtered.ForgetEndedAsync(cancel);
+                }
             }
 
             await Waiting.AnyAsync(time, _record is null ? _slowPeriod : _period, cancel, changed);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Health;
 
@@ -11,6 +12,8 @@ public sealed class HttpChecks(TimeProvider time, PortInspector? inspector = nul
     private static readonly TimeSpan _tick = TimeSpan.FromSeconds(1);
     private readonly ConcurrentDictionary<string, CheckHistory> _checks = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _needed = Waiting.NewSignal();
+
+    public LoopProgress Progress { get; } = new();
 
     /// <summary>True for a unit that a backup has frozen. Its results do not count then.</summary>
     public Func<string, bool> IsExcused { get; init; } = _ => false;
@@ -44,6 +47,7 @@ public sealed class HttpChecks(TimeProvider time, PortInspector? inspector = nul
         var running = new Dictionary<(CheckHistory Check, bool IsLate), Task>();
         for (; ; await Task.Delay(_tick, time, cancel))
         {
+            using var pass = Progress.BeginPass();
             foreach (var (key, request) in running.Where(one => one.Value.IsCompleted).ToList())
             {
                 running.Remove(key);

@@ -3,6 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Microsoft.Extensions.Logging;
@@ -101,10 +102,14 @@ public sealed partial class PreviewData(
         return !_locks.IsAnyHeld(unit.Used) && FindRivals(unit).Length == 0;
     }
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (long swept = time.GetTimestamp(); ; await Task.Delay(_pause, time, cancel))
         {
+            using var pass = Progress.BeginPass();
+
             // The heartbeats log the failures of etcd, and the next pass finds the same work.
             bool isDue = Orders is not null && (_mayHaveKeys || time.GetElapsedTime(swept) > _idlePause);
             swept = isDue && await ExpectedFailure.TryAsync(SweepAsync(cancel)) ? time.GetTimestamp() : swept;

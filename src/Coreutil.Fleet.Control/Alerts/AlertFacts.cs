@@ -18,13 +18,19 @@ public sealed record AlertFacts(
         Known.Where(alert => alert.Name == kind.Name).Select(alert => new Fault(alert, TimeSpan.FromSeconds(kind.DelaySeconds)));
 
     /// <summary>The units that an operation is stopping or starting, or will.</summary>
-    public IReadOnlySet<string> Changing => field ??= (HashSet<string>)
+    public IReadOnlySet<string> Changing => field ??= FindChanging(Snapshot);
+
+    public string NameOf(string machineId) => NameOf(machineId, Snapshot);
+
+    /// <inheritdoc cref="Changing"/>
+    internal static HashSet<string> FindChanging(RegistrySnapshot snapshot) =>
     [
-        .. Snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps).Select(step => step.Unit),
-        .. Snapshot.Restarts.Values.Where(restart => restart.IsUnderWay).SelectMany(one => one.Units.Add(one.Unit)),
-        .. Snapshot.Move?.Units ?? [],
-        .. Snapshot.Backups.Values.SelectMany(record => record.Run is { StopsUnits: true } run ? run.Units : []),
+        .. snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps).Select(step => step.Unit),
+        .. snapshot.Restarts.Values.Where(restart => restart.IsUnderWay).SelectMany(one => one.Units.Add(one.Unit)),
+        .. snapshot.Move?.Units ?? [],
+        .. snapshot.Backups.Values.SelectMany(record => record.Run is { StopsUnits: true } run ? run.Units : []),
     ];
 
-    public string NameOf(string machineId) => Snapshot.HostOf(machineId).Name is { Length: > 0 } name ? name : machineId;
+    internal static string NameOf(string machineId, RegistrySnapshot snapshot) =>
+        snapshot.HostOf(machineId).Name is { Length: > 0 } name ? name : machineId;
 }

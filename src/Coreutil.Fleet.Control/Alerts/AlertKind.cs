@@ -18,6 +18,7 @@ public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = fals
     public static readonly AlertKind RouteFails = new("RouteFails", 30, AddsUp: true);
     public static readonly AlertKind IngressDown = new("IngressIsDown", 30, AddsUp: true);
     public static readonly AlertKind InstanceUnreachable = new("InstanceUnreachable", 60);
+    public static readonly AlertKind ServiceUnreachable = new("ServiceUnreachable", 45);
     public static readonly AlertKind CertificateMissing = new("CertificateMissing", 60);
     public static readonly AlertKind CertificateFails = new("CertificateFails", 1800);
     public static readonly AlertKind CertificateExpires = new("CertificateExpires", 0);
@@ -25,6 +26,7 @@ public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = fals
     public static readonly AlertKind UnitNotRunning = new("FleetUnitNotRunning", 600);
     public static readonly AlertKind UnitUnhealthy = new("FleetUnitUnhealthy", 60, AddsUp: true);
     public static readonly AlertKind NoPrimary = new("FleetNoPrimary", 60);
+    public static readonly AlertKind PrimaryChanged = new("FleetPrimaryChanged", 0);
     public static readonly AlertKind UnitHasWarning = new("FleetUnitHasWarning", 600);
     public static readonly AlertKind ConnectBlocked = new("ConnectIsBlocked", 30);
     public static readonly AlertKind TimerOverdue = new("FleetTimerOverdue", 0);
@@ -37,6 +39,9 @@ public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = fals
     public static readonly AlertKind DeploymentHalted = new("FleetDeploymentHalted", 0);
     public static readonly AlertKind OperationHalted = new("FleetOperationHalted", 60);
     public static readonly AlertKind MachineLost = new("FleetMachineLost", 300);
+    public static readonly AlertKind MachineStalled = new("FleetMachineStalled", 10);
+    public static readonly AlertKind LinkDown = new("LinkIsDown", 20);
+    public static readonly AlertKind DaemonRestarted = new("DaemonRestarted", 0);
     public static readonly AlertKind DiskAlmostFull = new("DiskAlmostFull", 20);
     public static readonly AlertKind OutOfMemory = new("OutOfMemory", 0);
     public static readonly AlertKind DaemonDown = new("DaemonDown", 180);
@@ -54,6 +59,9 @@ public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = fals
     /// <summary>True for the alerts that visitors notice. They come first everywhere.</summary>
     public static bool IsUrgent(Alert alert) => alert.Name == RouteDown.Name || alert.Name == RouteFails.Name
         || alert.Name == IngressDown.Name;
+
+    /// <summary>True for an alert that tells of something that has happened. It gets one message at once, and none for its end.</summary>
+    public static bool IsEvent(Alert alert) => alert.Name == PrimaryChanged.Name;
 
     /// <summary>Returns one line of limited length, because units and workers choose parts of the texts.</summary>
     public static string Shorten(string text, int length = LongestText)

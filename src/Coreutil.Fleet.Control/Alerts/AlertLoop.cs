@@ -1,4 +1,5 @@
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -21,6 +22,8 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
     private long? _beatAt;
     private long? _loggedAt;
 
+    public LoopProgress Progress { get; } = new();
+
     private DateTimeOffset Now => ground.Time.GetUtcNow();
 
     public async Task RunAsync(CancellationToken cancel)
@@ -30,6 +33,7 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
             for (; ; )
             {
                 await Task.Delay(_interval, ground.Time, cancel);
+                using var pass = Progress.BeginPass();
                 await TryPassAsync(cancel);
             }
         }
@@ -71,6 +75,7 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
     private async Task PassAsync(Term term, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         var tracker = term.Tracker;
+        FollowPrimaries(term, snapshot);
         tracker.Observe(term.Survey.Find(snapshot, tracker.Known), snapshot.AlertSetting, Now);
         bool isMachineSilent = LookForSilentMachine(snapshot);
         var due = _message is null ? tracker.FindMessage(Now, isMachineSilent) : [];
@@ -102,6 +107,16 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
             await ground.Keys.FindAsync(ground.Paths.AlertSetting, cancel);
             _beatAt = ground.Time.GetTimestamp();
             _heartbeat = new(setting, [], CallAsync(setting, to => ground.Webhook.BeatAsync(to, cancel), cancel));
+        }
+    }
+
+    private void FollowPrimaries(Term term, RegistrySnapshot snapshot)
+    {
+        if (!ReferenceEquals(snapshot, term.Followed))
+        {
+            var (primaries, changes) = PrimaryChanges.Find(snapshot, term.Tracker.Primaries);
+            term.Tracker.OnPrimaries(primaries, changes, Now);
+            term.Followed = snapshot;
         }
     }
 
@@ -170,7 +185,11 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
     }
 
     /// <summary>What a leader forgets when it loses the lease.</summary>
-    private sealed record Term(LedgerStore Store, AlertTracker Tracker, FaultSurvey Survey);
+    private sealed record Term(LedgerStore Store, AlertTracker Tracker, FaultSurvey Survey)
+    {
+        /// <summary>The last registry in which the primaries were looked for.</summary>
+        public RegistrySnapshot? Followed { get; set; }
+    }
 
     private sealed record Call(AlertSetting Setting, FiredAlert[] Entries, Task<string?> Error);
 }

@@ -22,6 +22,12 @@ internal sealed class AlertTracker(AlertLedger stored)
     /// <summary>It outlasts the usual delays of a route.</summary>
     private static readonly TimeSpan _longestHold = TimeSpan.FromSeconds(90);
 
+    /// <summary>The shortest time before the message of an event. Only a program that keeps changing its primary reaches it.</summary>
+    private static readonly TimeSpan _eventInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>An event stays for this long, so that a user or Prometheus sees it.</summary>
+    private static readonly TimeSpan _eventLife = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan _reminder = TimeSpan.FromDays(1);
 
     private readonly OrderedDictionary<(string Name, string Subject), FiredAlert> _fired =
@@ -39,10 +45,27 @@ internal sealed class AlertTracker(AlertLedger stored)
 
     public bool IsDelivering => _delivery.DeliveryError is null;
 
+    /// <inheritdoc cref="AlertLedger.Primaries"/>
+    public KnownPrimary[] Primaries { get; private set; } = stored.Primaries;
+
     private FiredAlert[] Firing => [.. _fired.Values.Where(fired => !fired.HasEnded)];
 
-    public AlertLedger ToLedger(DateTimeOffset now) =>
-        _delivery with { Fired = [.. _fired.Values], Pending = Array.FindAll(_pending, alert => IsWorthStoring(alert, now)) };
+    public AlertLedger ToLedger(DateTimeOffset now) => _delivery with
+    {
+        Fired = [.. _fired.Values],
+        Pending = Array.FindAll(_pending, alert => IsWorthStoring(alert, now)),
+        Primaries = Primaries,
+    };
+
+    /// <summary>Takes both together, so that a ledger never has a new primary without the alert for it.</summary>
+    public void OnPrimaries(KnownPrimary[] primaries, Alert[] changes, DateTimeOffset now)
+    {
+        Primaries = primaries;
+        foreach (var change in changes)
+        {
+            _fired[change.Key] = new(change with { Since = now });
+        }
+    }
 
     public void Observe(Fault[] faults, AlertSetting? setting, DateTimeOffset now)
     {
@@ -55,6 +78,7 @@ internal sealed class AlertTracker(AlertLedger stored)
 
         Begin(faults, now);
         End(faults, now);
+        DropOldEvents(now);
         LimitEnded();
     }
 
@@ -63,7 +87,8 @@ internal sealed class AlertTracker(AlertLedger stored)
     public FiredAlert[] FindMessage(DateTimeOffset now, bool isMachineSilent = false)
     {
         // The clock of the last leader may have been ahead.
-        bool isTooSoon = (now - _delivery.Attempted)?.Duration() < MessageInterval;
+        bool hasEvent = IsDelivering && _fired.Values.Any(IsUntoldEvent);
+        bool isTooSoon = (now - _delivery.Attempted)?.Duration() < (hasEvent ? _eventInterval : MessageInterval);
         var due = Setting is null || isTooSoon ? [] : FindDue(now);
         _heldSince = due is [] ? null : _heldSince ?? now;
         return due is [] || IsHeldBack(due, now, isMachineSilent) ? [] : due;
@@ -97,7 +122,10 @@ internal sealed class AlertTracker(AlertLedger stored)
 
     public void OnHeartbeat(string? error) => _delivery = _delivery with { HeartbeatError = error };
 
-    private static bool IsUrgentNews(FiredAlert fired) => fired is { Told: null, HasEnded: false } && AlertKind.IsUrgent(fired.Alert);
+    private static bool IsUrgentNews(FiredAlert fired) =>
+        IsUntoldEvent(fired) || (fired is { Told: null, HasEnded: false } && AlertKind.IsUrgent(fired.Alert));
+
+    private static bool IsUntoldEvent(FiredAlert fired) => fired.Told is null && AlertKind.IsEvent(fired.Alert);
 
     private static bool IsWorthStoring(Alert pending, DateTimeOffset now) =>
         now - pending.Since >= (AlertKind.IsUrgent(pending) ? _urgentWorthStoring : _worthStoring);
@@ -131,7 +159,8 @@ internal sealed class AlertTracker(AlertLedger stored)
 
     private void End(Fault[] faults, DateTimeOffset now)
     {
-        foreach (var fired in Firing.ExceptBy(faults.Select(fault => fault.Alert.Key), fired => fired.Alert.Key))
+        var lasting = Firing.Where(fired => !AlertKind.IsEvent(fired.Alert));
+        foreach (var fired in lasting.ExceptBy(faults.Select(fault => fault.Alert.Key), fired => fired.Alert.Key))
         {
             var key = fired.Alert.Key;
             _absentSince.TryAdd(key, now);
@@ -140,6 +169,18 @@ internal sealed class AlertTracker(AlertLedger stored)
                 _absentSince.Remove(key);
                 _fired[key] = fired with { HasEnded = true };
                 _flaps.OnEnded(fired.Alert, now);
+            }
+        }
+    }
+
+    private void DropOldEvents(DateTimeOffset now)
+    {
+        foreach (var fired in Firing.Where(fired => AlertKind.IsEvent(fired.Alert)))
+        {
+            bool isAwaited = Setting is not null && fired.Told is null;
+            if (!isAwaited && (now - fired.Alert.Since)?.Duration() >= _eventLife)
+            {
+                _fired.Remove(fired.Alert.Key);
             }
         }
     }

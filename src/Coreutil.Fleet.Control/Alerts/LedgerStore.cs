@@ -51,7 +51,8 @@ internal sealed class LedgerStore(IKeysApi keys, RegistryKeys paths, TimeProvide
     }
 
     private static bool AreSame(AlertLedger one, AlertLedger other) => one.Fired.SequenceEqual(other.Fired)
-        && one.Pending.SequenceEqual(other.Pending) && other == one with { Fired = other.Fired, Pending = other.Pending };
+        && one.Pending.SequenceEqual(other.Pending) && one.Primaries.SequenceEqual(other.Primaries)
+        && other with { Primaries = [] } == one with { Fired = other.Fired, Pending = other.Pending, Primaries = [] };
 
     private static AlertLedger WithoutWords(AlertLedger ledger) => ledger with
     {

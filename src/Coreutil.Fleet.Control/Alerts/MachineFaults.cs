@@ -1,6 +1,8 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Alerts;
@@ -10,9 +12,13 @@ internal static class MachineFaults
 {
     private static readonly TimeSpan _backupInterval = TimeSpan.FromDays(1);
 
+    /// <summary>Nobody has planned such a loss, so it does not get the time of a reboot.</summary>
+    private static readonly TimeSpan _vanishedDelay = TimeSpan.FromSeconds(45);
+
     public static IEnumerable<Fault> Find(AlertFacts facts) =>
     [
         .. facts.Snapshot.Machines.Values.SelectMany(machine => FindInVitals(machine.Id, machine.Vitals, facts.NameOf(machine.Id))),
+        .. facts.Snapshot.Machines.Values.SelectMany(machine => FindUnreachableServices(machine, facts)),
         .. FindMissing(facts),
         .. FindOldBackup(facts),
     ];
@@ -20,10 +26,12 @@ internal static class MachineFaults
     private static List<Fault> FindMissing(AlertFacts facts)
     {
         List<Fault> faults = [];
+        var vanished = facts.Snapshot.LostMachines.Where(id => !IsExpectedBack(id, facts.Snapshot)).ToHashSet();
         foreach (var machine in facts.Overview.Machines.Where(machine => machine.State is MachineRow.Lost or MachineRow.Away))
         {
             string cause = $"the machine {facts.NameOf(machine.Id)} at {machine.Ip} is {machine.State}";
-            faults.Add(AlertKind.MachineLost.Of(machine.Id, cause, "fleetctl status"));
+            var fault = AlertKind.MachineLost.Of(machine.Id, cause, "fleetctl status");
+            faults.Add(vanished.Contains(machine.Id) ? fault with { Delay = _vanishedDelay } : fault);
 
             // A disk that has brought its machine down has not become emptier.
             faults.AddRange(facts.Keep(AlertKind.DiskAlmostFull).Where(disk => disk.Alert.Subject.Split(':')[0] == machine.Id));
@@ -39,8 +47,39 @@ internal static class MachineFaults
         return faults;
     }
 
+    /// <summary>True if a user has drained the machine, or its fleetd has ended in order and has asked the cluster to wait.</summary>
+    private static bool IsExpectedBack(string id, RegistrySnapshot snapshot) =>
+        snapshot.Drains.ContainsKey(id) || snapshot.Absent.GetValueOrDefault(id)?.Hold >= Holds.Absence;
+
+    /// <summary>A lost machine has its own alert, so only instances on registered ones count.</summary>
+    private static IEnumerable<Fault> FindUnreachableServices(MachineState client, AlertFacts facts) =>
+        from endpoint in client.Vitals.UnreachableEndpoints
+        from state in facts.Snapshot.States
+        where state.Endpoint == endpoint && facts.Snapshot.Machines.ContainsKey(state.MachineId)
+        let target = $"{state.UnitName} on {facts.NameOf(state.MachineId)} at {endpoint}"
+        let cause = $"Connect= on {facts.NameOf(client.Id)} cannot reach {target}: check the network and the firewalls between them"
+        select AlertKind.ServiceUnreachable.Of($"{client.Id}:{state.UnitName}", cause, "fleetctl status");
+
     private static IEnumerable<Fault> FindInVitals(string id, MachineVitals vitals, string name)
     {
+        if (vitals.Stalls is not [])
+        {
+            string cause = $"the machine {name} is stalled: {string.Join("; ", vitals.Stalls)}";
+            yield return AlertKind.MachineStalled.Of(id, cause, "journalctl -u fleet");
+        }
+
+        foreach (string link in vitals.DownLinks)
+        {
+            yield return AlertKind.LinkDown.Of($"{id}:{link}", $"the network interface {link} of {name} has lost its link", "ip link");
+        }
+
+        foreach (string daemon in vitals.RestartedDaemons)
+        {
+            string cause = $"{daemon} on {name} has hung, so systemd has restarted it";
+            string unit = daemon == "etcd" ? "etcd" : "fleet";
+            yield return AlertKind.DaemonRestarted.Of($"{id}:{daemon}", cause, $"journalctl -u {unit}");
+        }
+
         foreach (var disk in vitals.FullDisks)
         {
             bool lacksInodes = disk.InodePercent > disk.Percent;

@@ -48,8 +48,8 @@ internal static class RouteFaults
     private static Fault? FindOutage(RoutedService routed, Job unit, RoutingTable table, MachineState[] ingresses, AlertFacts facts)
     {
         var route = routed.Route;
-        var healthy = table.FindHealthy(routed.Units);
-        var serving = Array.FindAll(table.FindServing(routed.Units), one => one.State.IsLingering || healthy.Contains(one.State));
+        var healthy = table.FindPresumedHealthy(routed.Units);
+        var serving = table.FindCandidates(routed.Units).Where(one => healthy.Contains(one.State) || Lingers(one.State)).ToArray();
         if (serving.Length == 0)
         {
             var published = facts.Snapshot.StatesOf(unit.Name).FirstOrDefault();
@@ -92,6 +92,8 @@ internal static class RouteFaults
 
         return null;
 
+        bool Lingers(PublishedState state) => state.IsLingering && healthy is [];
+
         bool Reaches(MachineState machine) => machine.Ingress is { Error: null } ingress
             && machine.Revision >= unit.Application.Site.RevisionOfIngress
             && serving.Select(one => one.Endpoint).Except(ingress.Report?.Unreachable ?? []).Any();
@@ -99,7 +101,7 @@ internal static class RouteFaults
 
     /// <summary>Continues a cause with the first service of <c>Connect=</c> that is down. Null if all are up.</summary>
     private static string? NameFailedService(Job unit, RoutingTable table) => unit.Application.Connections
-        .Where(connection => table.FindHealthy(table.UnitsOf(connection.Service)).Length == 0)
+        .Where(connection => table.FindPresumedHealthy(table.UnitsOf(connection.Service)).Length == 0)
         .Select(connection => $"; it connects to {connection.Service}, which has no healthy instance")
         .FirstOrDefault();
 }

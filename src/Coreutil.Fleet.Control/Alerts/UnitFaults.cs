@@ -16,7 +16,7 @@ internal static class UnitFaults
     private static readonly TimeSpan _shortestOverdue = TimeSpan.FromMinutes(2);
 
     private static readonly string[] _downStates =
-        [UnitRow.Pending, UnitRow.Starting, UnitRow.Restarting, UnitRow.Unready, UnitRow.Inactive, UnitRow.Lost];
+        [UnitRow.Pending, UnitRow.Starting, UnitRow.Restarting, UnitRow.Unready, UnitRow.Inactive, UnitRow.Lost, UnitRow.Unknown];
 
     public static IEnumerable<Fault> Find(AlertFacts facts) =>
     [

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
@@ -20,10 +21,13 @@ public sealed class PreviewLoop(IRegistry registry, Func<bool> isLeader, Action<
     private static readonly TimeSpan _removalTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan _longestAbsence = TimeSpan.FromDays(365);
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; await Task.Delay(_pause, time, cancel))
         {
+            using var pass = Progress.BeginPass();
             foreach (var preview in isLeader() && registry.IsLive ? registry.Snapshot.Previews.Values : [])
             {
                 try
@@ -34,6 +38,8 @@ public sealed class PreviewLoop(IRegistry registry, Func<bool> isLeader, Action<
                 {
                     // A deployment is under way, or etcd has failed. The next pass finds the same work.
                 }
+
+                Progress.Stamp();
             }
         }
     }

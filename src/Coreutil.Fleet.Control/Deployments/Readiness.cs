@@ -53,6 +53,11 @@ public static class Readiness
             return state.NoteOf(job, machineId)?.Text ?? "is not loaded yet";
         }
 
+        if (published.Staleness is not null)
+        {
+            return published.Trouble;
+        }
+
         if (unit.Loading != LoadStatus.Loaded)
         {
             return $"cannot be loaded ({unit.LoadState})";
@@ -85,12 +90,12 @@ public static class Readiness
     public static bool IsHealthy(ClusterState state, Job job) => FindTrouble(state, job, job.TargetMachine) is null;
 
     /// <summary>
-    /// True if the instance is known not to work. An instance on a machine without an agent is not healthy, but it may still work.
+    /// True if the instance is known not to work. An instance that no agent sees is not healthy, but it may still work.
     /// </summary>
     public static bool IsDown(ClusterState state, Instance instance)
     {
         string? machineId = instance.Machine ?? state.Jobs.GetValueOrDefault(instance.Unit)?.TargetMachine;
-        bool isKnown = machineId is null || state.HasAgent(machineId);
+        bool isKnown = machineId is null || (state.HasAgent(machineId) && !state.Machines[machineId].Vitals.HasStaleStates);
         return isKnown && !IsPresumedHealthy(state, instance);
     }
 

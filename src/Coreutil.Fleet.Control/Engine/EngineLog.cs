@@ -24,4 +24,7 @@ internal static partial class EngineLog
 
     [LoggerMessage(37, LogLevel.Error, "This engine has not been able to read the registry for {Blindness}: it leaves the lease to another machine")]
     public static partial void EngineBlind(this ILogger log, TimeSpan blindness);
+
+    [LoggerMessage(232, LogLevel.Warning, "This machine has lost a network link, so it leaves the engine to another one")]
+    public static partial void EngineHandsOver(this ILogger log);
 }

@@ -26,6 +26,9 @@ public sealed class EngineLoop(
     private const int LargestPass = 1000;
     private static readonly TimeSpan _patrol = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _tidyPeriod = TimeSpan.FromSeconds(10);
+
+    // If no other engine takes the lease, the cluster is without one for a while. So that is not tried again at once.
+    private static readonly TimeSpan _handoverInterval = TimeSpan.FromMinutes(10);
     private readonly WaitingUnits _waiting = new(log);
     private readonly AssignmentPace _pace = new(settings.LeaseTtl, time);
     private readonly SettlingPeriod _settling = new(registry, EtcdRegistry.LimitSettling(settings.AgentTtl), time);
@@ -47,6 +50,7 @@ public sealed class EngineLoop(
     // The last time when the mirror reached such a write, and the time since when this engine leaves the lease to other machines.
     private long _seen = time.GetTimestamp();
     private long? _restingSince;
+    private long? _handedOverAt;
     private bool _wasLeader;
     private int _leaderships;
 
@@ -58,6 +62,8 @@ public sealed class EngineLoop(
 
     // Cancels the writes of the current pass when the lease ends.
     private CancellationTokenSource? _leaseEnd;
+
+    public LoopProgress Progress { get; } = new();
 
     private EngineWrites Writes => field ??= new(registry, KeepLeaseAsync, metrics, log);
 
@@ -73,6 +79,7 @@ public sealed class EngineLoop(
             bool isLeader = false;
             try
             {
+                using var pass = Progress.BeginPass();
                 isLeader = await TickAsync(cancel);
             }
             catch (Exception refused) when (refused is EtcdException or EtcdUnavailableException or EtcdProtocolException)
@@ -143,6 +150,14 @@ public sealed class EngineLoop(
             return !await TryGiveUpAsync(cancel);
         }
 
+        if (ShouldHandOver())
+        {
+            log.EngineHandsOver();
+            _handedOverAt = time.GetTimestamp();
+            await GiveUpAsync(cancel);
+            return false;
+        }
+
         // After the end of the lease another engine may decide. Cancel all writes that are not sent by then.
         var left = LeaseLeft;
         if (left <= TimeSpan.Zero)
@@ -178,6 +193,7 @@ public sealed class EngineLoop(
         }
 
         _leaseEnd!.CancelAfter(left);
+        Progress.Stamp();
     }
 
     /// <summary>
@@ -211,10 +227,27 @@ public sealed class EngineLoop(
         }
 
         log.EngineBlind(_longestBlindness);
+        await GiveUpAsync(cancel);
+        return true;
+    }
+
+    /// <summary>The leader sends the alerts, and a lost link may have been its way to the receiver.</summary>
+    private bool ShouldHandOver()
+    {
+        var machines = registry.Snapshot.Machines;
+        bool hasLostLink = machines.GetValueOrDefault(lease.Holder?.MachineId ?? "") is { Vitals.DownLinks: not [] };
+        bool hasTriedLately = _handedOverAt is { } stamp && time.GetElapsedTime(stamp) < _handoverInterval;
+        return hasLostLink && !hasTriedLately && machines.Values.Any(IsFitToLead);
+
+        static bool IsFitToLead(MachineState machine) =>
+            machine is { IsEngineDisabled: false, LeavesWith: null, IsStalled: false, Vitals.DownLinks: [] };
+    }
+
+    private async Task GiveUpAsync(CancellationToken cancel)
+    {
         _restingSince = time.GetTimestamp();
         await lease.ReleaseAsync(cancel);
         OnLooked(isLeader: false);
-        return true;
     }
 
     private async Task<bool> HoldAsync(CancellationToken cancel)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Microsoft.Extensions.Logging;
 
@@ -75,6 +76,8 @@ public sealed partial class ChangeRecorder(IRegistry registry, IKeysApi keys, Re
         record(change);
     }
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         try
@@ -86,7 +89,11 @@ public sealed partial class ChangeRecorder(IRegistry registry, IKeysApi keys, Re
                     await _added.Task.WaitAsync(cancel);
                 }
 
-                await FlushAsync(cancel);
+                using (Progress.BeginPass())
+                {
+                    await FlushAsync(cancel);
+                }
+
                 await Task.Delay(_unwritten is null ? _pause : _pauseAfterFailure, time, cancel);
             }
         }

@@ -55,6 +55,9 @@ public sealed record MachineRow(
 
     /// <summary>The machine's fleetd has ended, or the host of an etcd member lacks its fleetd.</summary>
     public const string Away = "away";
+
+    /// <summary>The machine sends its heartbeats, but a part of it hangs.</summary>
+    public const string Stalled = "stalled";
 }
 
 /// <summary>A unit on one machine, or a unit without a machine. A global unit has one row for each of its machines.</summary>
@@ -86,8 +89,11 @@ public sealed record UnitRow(
     /// <summary>A condition has skipped a job, or the last run of a timer's service.</summary>
     public const string Skipped = "skipped";
 
+    /// <summary>The last published state is from an earlier boot, or from before a stall of the machine.</summary>
+    public const string Unknown = "unknown";
+
     public static ImmutableArray<string> States { get; } =
-        [Running, Pending, Restarting, Unready, Failed, Lost, Starting, Stopping, Inactive, Stopped, Skipped];
+        [Running, Pending, Restarting, Unready, Failed, Lost, Starting, Stopping, Inactive, Stopped, Skipped, Unknown];
 
     /// <summary>For a pending unit: a short form of <see cref="Detail"/>. Null before 0.6.0.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

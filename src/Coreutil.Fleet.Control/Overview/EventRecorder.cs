@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Microsoft.Extensions.Logging;
 
@@ -18,12 +19,17 @@ public sealed partial class EventRecorder(
     private (RegistrySnapshot Snapshot, ClusterOverview Rows, ulong NextNumber)? _recorded;
     private TimeSpan _surveyTime;
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; )
         {
             long seen = registry.Version;
-            await ExpectedFailure.TryAsync(RecordAsync(cancel), reason => NotRecorded(log, reason));
+            using (Progress.BeginPass())
+            {
+                await ExpectedFailure.TryAsync(RecordAsync(cancel), reason => NotRecorded(log, reason));
+            }
 
             // A large or busy leader records less often, so that its engine keeps the processor.
             await Task.Delay(_pause + (_surveyTime * 10), time, cancel);

@@ -1,4 +1,5 @@
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Overview;
@@ -16,6 +17,8 @@ public sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKeys
     private static readonly TimeSpan _patrol = TimeSpan.FromMinutes(1);
     private Dictionary<string, long> _uselessSince = [];
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; )
@@ -23,7 +26,11 @@ public sealed class HostRecorder(IRegistry registry, IKeysApi keys, RegistryKeys
             long seen = registry.Version;
 
             // The heartbeats log the failures of etcd, and the next pass writes the same records.
-            await ExpectedFailure.TryAsync(RecordAsync(cancel));
+            using (Progress.BeginPass())
+            {
+                await ExpectedFailure.TryAsync(RecordAsync(cancel));
+            }
+
             await Task.Delay(_pause, time, cancel);
             await registry.WaitForChangeAsync(seen, _patrol, cancel);
         }

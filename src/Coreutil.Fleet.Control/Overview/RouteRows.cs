@@ -51,15 +51,16 @@ internal static class RouteRows
         RouteRow RowOf(RoutedService routed)
         {
             var (route, _, units) = routed;
+            var presumed = table.FindPresumedHealthy(units);
             var healthy = table.FindHealthy(units);
             var record = route.IsSecure ? snapshot.Certificates.GetValueOrDefault(route.Host) : null;
             bool lacksSource = route.IsSecure && !hasAcme && secrets[route.Host] is null;
             int revision = units[0].Application.Site.RevisionOfIngress;
-            var serving = ingresses.Where(machine => machine.Revision >= revision && Serves(machine.Ingress!, route, record, healthy));
+            var serving = ingresses.Where(machine => machine.Revision >= revision && Serves(machine.Ingress!, route, record, presumed));
             var tooOld = ingresses.Where(machine => machine.Revision < revision)
                 .Select(machine => $"the ingress on {machine.PublicIp} is too old for its settings: upgrade it");
-            var ofInstances = healthy.SelectMany(state => WarningsOf(state, units[0].Service, warnings));
-            bool lacksPrimary = healthy is [] && units.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => state.IsStandby);
+            var ofInstances = presumed.SelectMany(state => WarningsOf(state, units[0].Service, warnings));
+            bool lacksPrimary = presumed is [] && units.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => state.IsStandby);
             ofInstances = lacksPrimary ? ["standbys do not count, and no healthy instance passes CheckPrimary="] : ofInstances;
             return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(record))
             {
@@ -83,6 +84,11 @@ internal static class RouteRows
         if (warnings.FindUnreachable(state) is { } unreachable)
         {
             yield return $"{state.UnitName} {unreachable}";
+        }
+
+        if (state.Staleness is not null)
+        {
+            yield return $"{state.UnitName} {state.Trouble}";
         }
 
         if (state.CheckWarning is { } warning)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -108,12 +109,6 @@ public static class Survey
     {
         int wanted = units.Count(unit => unit.IsWanted);
         int running = units.Count(unit => unit.CountsAs(UnitRow.Running));
-        string state = snapshot.Drained.Contains(id) ? MachineRow.Drained : MachineRow.Up;
-        if (snapshot.Machines.GetValueOrDefault(id)?.LeavesWith is not null)
-        {
-            state = MachineRow.Away;
-        }
-
         var (address, name) = snapshot.HostOf(id);
         if (!snapshot.Machines.TryGetValue(id, out var machine))
         {
@@ -121,7 +116,22 @@ public static class Survey
         }
 
         string metadata = string.Join(',', machine.Metadata.Select(pair => $"{pair.Key}={pair.Value}"));
-        return new(id, address, state, wanted, running, metadata, null, name);
+        return new(id, address, StateOf(machine, snapshot), wanted, running, metadata, null, name);
+    }
+
+    private static string StateOf(MachineState machine, RegistrySnapshot snapshot)
+    {
+        if (machine.LeavesWith is not null)
+        {
+            return MachineRow.Away;
+        }
+
+        if (snapshot.Drains.ContainsKey(machine.Id))
+        {
+            return MachineRow.Drained;
+        }
+
+        return machine.IsStalled ? MachineRow.Stalled : MachineRow.Up;
     }
 
     private static IEnumerable<UnitRow> UnitsOf(RegistrySnapshot snapshot, HashSet<string> lost)

@@ -14,6 +14,11 @@ internal static class UnitRows
     /// <param name="started">The units that wanted ones start.</param>
     public static UnitRow Of(PublishedState published, bool isWanted, bool isLaunched, StartedUnits started)
     {
+        if (published is { Staleness: not null, Trouble: { } reason })
+        {
+            return new(published.UnitName, published.MachineId, isWanted, UnitRow.Unknown, published.State.Restarts, reason);
+        }
+
         string state = StateOf(published, isWanted, isLaunched, started);
         string detail = DetailOf(published, state);
         return new(
@@ -26,12 +31,14 @@ internal static class UnitRows
     {
         if (cluster.NoteOf(job, row.Machine) is { } note)
         {
-            return row with { State = note.IsFinal && row.State == UnitRow.Starting ? UnitRow.Failed : row.State, Detail = note.Text };
+            bool hasFailed = note.IsFinal && row.State is UnitRow.Starting or UnitRow.Unknown;
+            return row with { State = hasFailed ? UnitRow.Failed : row.State, Detail = note.Text };
         }
 
         return (row.IsWanted ? cluster.AsSeen(job, job.OnlyRun) : null) switch
         {
             null => row,
+            { Result: RunResult.Running } when row.State == UnitRow.Unknown => row,
             { Result: RunResult.Running } run => row with { State = UnitRow.Running, Detail = run.Outcome },
             { IsSkipped: true } run => row with { IsWanted = false, State = UnitRow.Skipped, Detail = run.Outcome },
             { Result: RunResult.Succeeded } run => row with { IsWanted = false, State = UnitRow.Stopped, Detail = run.Outcome },

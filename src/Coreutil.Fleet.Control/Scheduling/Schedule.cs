@@ -357,11 +357,14 @@ public static class Schedule
     /// </summary>
     private static IEnumerable<string> FindPrepared(Job job, ClusterState state) => state.Preparations
         .Where(one => one.Unit == job.Name && one.Hash == job.Unit.Hash && state.DeploymentOf(job.Name)?.Plan.Creates(job.Name) != true)
-        .Select(one => one.Machine);
+        .Select(one => one.Machine)
+        .Where(id => !state.IsStalled(id));
 
     /// <summary>A stand-in prefers the machine of its unit, which has its downloads and the units that follow it.</summary>
     private static string[] FindOriginal(Job job, ClusterState state) =>
-        job.Requirements.StandsFor is { } unit && state.Jobs.GetValueOrDefault(unit)?.TargetMachine is { } id ? [id] : [];
+        job.Requirements.StandsFor is { } unit && state.Jobs.GetValueOrDefault(unit)?.TargetMachine is { } id && !state.IsStalled(id)
+            ? [id]
+            : [];
 
     private static MachineState? FindFirst(IEnumerable<string> machineIds, ClusterState state, Func<MachineState, bool> fits) =>
         machineIds.Select(state.Machines.GetValueOrDefault).OfType<MachineState>().FirstOrDefault(fits);

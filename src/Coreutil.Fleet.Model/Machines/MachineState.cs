@@ -88,6 +88,9 @@ public sealed record MachineState
 
     public MachineVitals Vitals { get; init; } = MachineVitals.None;
 
+    /// <summary>A part of the machine hangs, so it gets a new unit only if no other machine fits. Its units stay as they are.</summary>
+    public bool IsStalled => Vitals.Stalls is not [];
+
     /// <summary>Null if the machine has no ingress.</summary>
     public IngressState? Ingress { get; init; }
 

@@ -131,6 +131,11 @@ public sealed class AssignmentWatch(IKeysApi keys, RegistryKeys paths, string ma
         }
     }
 
+    /// <summary>
+    /// True if the store answers, and no heartbeat is overdue. One is due after half the TTL, and may need as long again to fail.
+    /// </summary>
+    public bool HasRecentBeat(TimeSpan agentTtl) => IsLive && SinceBeat < agentTtl * 0.6;
+
     /// <summary>Reports the holder of the lease. Null: nobody holds it.</summary>
     public void OnEngineSeen(LeaseHolder? holder)
     {

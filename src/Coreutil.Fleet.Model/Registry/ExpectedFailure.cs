@@ -9,8 +9,11 @@ namespace Coreutil.Fleet.Registry;
 /// </summary>
 public static class ExpectedFailure
 {
-    public static bool Is(Exception failure) => failure is EtcdException or EtcdUnavailableException or EtcdProtocolException or EtcdApiException
-        or UnitManagerException or HttpRequestException or IOException or UnauthorizedAccessException or InvalidDataException or TimeoutException;
+    public static bool Is(Exception failure) => IsOfStore(failure) || failure is UnitManagerException or HttpRequestException
+        or IOException or UnauthorizedAccessException or InvalidDataException or TimeoutException;
+
+    public static bool IsOfStore(Exception failure) =>
+        failure is EtcdException or EtcdUnavailableException or EtcdProtocolException or EtcdApiException;
 
     /// <summary>Returns false after such a failure.</summary>
     /// <param name="onFailure">Gets its message.</param>

@@ -11,6 +11,9 @@ public static class Holds
     /// <summary>The units stay until the machine is back, or until an operator declares that it will not come back.</summary>
     public static readonly TimeSpan Forever = TimeSpan.FromDays(36_500);
 
+    /// <summary>The hold of a fleetd that ends and leaves its units running. It is long enough for an upgrade or a repair.</summary>
+    public static readonly TimeSpan Absence = TimeSpan.FromMinutes(10);
+
     internal static string Write(TimeSpan hold) => ((long)Math.Ceiling(hold.TotalSeconds)).ToString(CultureInfo.InvariantCulture);
 
     internal static TimeSpan Read(string text) =>

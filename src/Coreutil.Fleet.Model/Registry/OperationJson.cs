@@ -114,14 +114,17 @@ public sealed partial class OperationJson : JsonSerializerContext
     public static AlertLedger ReadLedger(string? text)
     {
         var ledger = TryRead(text, Default.AlertLedger);
-        return ledger is null || ledger.Fired.Contains(null) || ledger.Pending.Contains(null) ? Records.AlertLedger.Empty : ledger;
+        bool isWhole = ledger is not null && !ledger.Fired.Contains(null) && !ledger.Pending.Contains(null)
+            && !ledger.Primaries.Contains(null);
+        return isWhole ? ledger! : Records.AlertLedger.Empty;
     }
 
     public static MachineVitals ReadVitals(string text)
     {
         var vitals = TryRead(text, Default.MachineVitals);
         bool isWhole = vitals is not null && !vitals.FullDisks.Contains(null) && !vitals.FailingFiles.Contains(null)
-            && !vitals.FailedVisits.Contains(null) && !vitals.BlockedConnections.Contains(null);
+            && !vitals.FailedVisits.Contains(null) && !vitals.BlockedConnections.Contains(null)
+            && !vitals.Stalls.Contains(null) && !vitals.DownLinks.Contains(null) && !vitals.RestartedDaemons.Contains(null);
         return isWhole ? vitals! : Records.MachineVitals.None;
     }
 

@@ -197,6 +197,9 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// <summary>The <see cref="MachineState.Instance"/> that has published it. Null before 0.4.0, and in upstream's layout.</summary>
     public string? Instance { get; init; }
 
+    /// <summary>Null unless <see cref="StaleStates"/> has made the state unknown.</summary>
+    public Staleness? Staleness { get; init; }
+
     /// <summary>The container that the unit runs. Null if there is none, or if Docker does not answer.</summary>
     public Container? Container { get; init; }
 

@@ -147,7 +147,7 @@ internal sealed class RegistryView
 
         MarkInstancesOfNewOwners();
         MarkMachinesWithNewRoles();
-        var machines = _snapshot.Machines.ToBuilder();
+        var registered = ReadMachines();
         var absent = _snapshot.Absent.ToBuilder();
         var hosts = _snapshot.Hosts.ToBuilder();
         var members = _snapshot.MemberMachines.ToBuilder();
@@ -178,9 +178,7 @@ internal sealed class RegistryView
             switch (branch.Category)
             {
                 case "machines":
-                    var machine = ReadMachine(branch.Name, leaves);
-                    Put(machines, branch.Name, machine);
-                    Put(absent, branch.Name, machine is null ? ReadAbsent(branch.Name, leaves) : null);
+                    Put(absent, branch.Name, registered.ContainsKey(branch.Name) ? null : ReadAbsent(branch.Name, leaves));
                     break;
                 case "x-hosts":
                     Put(hosts, branch.Name, leaves.TryGetValue("", out var host) ? RegistryJson.ReadHost(host.Value) : null);
@@ -194,7 +192,7 @@ internal sealed class RegistryView
                     Put(broken, branch.Name, fault);
                     break;
                 case "states":
-                    var published = ReadStates(branch.Name, leaves);
+                    var published = ReadStates(branch.Name, leaves, registered);
                     Put(states, branch.Name, published.IsEmpty ? null : published);
                     break;
                 case "x-alerts" when branch.Name == "ledger":
@@ -271,7 +269,6 @@ internal sealed class RegistryView
         }
 
         _dirty.Clear();
-        var registered = machines.ToImmutable();
         return _snapshot = new()
         {
             Machines = registered,
@@ -366,6 +363,30 @@ internal sealed class RegistryView
             var changed = _snapshot.Machines.Values.Where(machine => machine.IsMember != IsMember(machine.Id));
             _dirty.UnionWith(changed.Select(machine => new Branch("machines", machine.Id)));
         }
+    }
+
+    /// <summary>Machines come first, because they decide whether a state is stale. It marks the states that may change.</summary>
+    private ImmutableSortedDictionary<string, MachineState> ReadMachines()
+    {
+        var machines = _snapshot.Machines.ToBuilder();
+        var altered = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var branch in _dirty.Where(branch => branch.Category == "machines"))
+        {
+            var machine = ReadMachine(branch.Name, _branches.GetValueOrDefault(branch) ?? []);
+            Put(machines, branch.Name, machine);
+            if (!StaleStates.AreAlike(machine, _snapshot.Machines.GetValueOrDefault(branch.Name)))
+            {
+                altered.Add(branch.Name);
+            }
+        }
+
+        if (altered.Count > 0)
+        {
+            var concerned = _snapshot.States.Where(state => altered.Contains(state.MachineId));
+            _dirty.UnionWith(concerned.Select(state => new Branch("states", state.UnitName)));
+        }
+
+        return machines.ToImmutable();
     }
 
     private void NoteChange(Branch branch)
@@ -491,9 +512,11 @@ internal sealed class RegistryView
         string? Value(string part) => leaves.TryGetValue(part, out var key) ? key.Value : null;
     }
 
-    private static ImmutableSortedDictionary<string, PublishedState> ReadStates(string unit, Dictionary<string, MirroredKey> leaves) => leaves
+    private static ImmutableSortedDictionary<string, PublishedState> ReadStates(
+        string unit, Dictionary<string, MirroredKey> leaves, ImmutableSortedDictionary<string, MachineState> machines) => leaves
         .Select(leaf => RegistryJson.ReadState(unit, leaf.Key, leaf.Value.Value))
         .OfType<PublishedState>()
+        .Select(state => StaleStates.Filter(state, machines.GetValueOrDefault(state.MachineId)))
         .ToImmutableSortedDictionary(state => state.MachineId, state => state, StringComparer.Ordinal);
 
     private static StoredSecret ReadSecret(string name, Dictionary<string, MirroredKey> leaves)

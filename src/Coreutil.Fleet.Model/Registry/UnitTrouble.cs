@@ -20,6 +20,9 @@ public enum TroubleCode
     WaitsForDependency,
     WaitsForRetry,
     Queued,
+
+    /// <summary>No machine publishes this. <see cref="StaleStates"/> gives it to a state that can no longer be trusted.</summary>
+    Unknown,
 }
 
 /// <summary>Decisions use the code. The text is for people, and continues a sentence that begins with the unit's name.</summary>

@@ -99,23 +99,23 @@ public sealed partial class Board
 
     /// <summary>
     /// Returns the best machine that fits. It has the fewest instances of the service, so that the loss of a machine costs few of them.
-    /// Among such machines it has the least pressure if there are needs, and then the fewest units.
+    /// Among such machines it has the least pressure if there are needs, and then the fewest units. A stalled machine comes last.
     /// </summary>
     public MachineState? Choose(string service, Resources needs, Func<MachineState, bool> fits)
     {
         int fewest = FewestOf(service);
         var spread = SpreadOf(service);
         MachineState? best = null;
-        (int Instances, double Pressure) bestRank = (int.MaxValue, 0);
+        (bool IsStalled, int Instances, double Pressure) bestRank = (true, int.MaxValue, 0);
         foreach (var units in _byLoad)
         {
-            var rank = (spread?.CountOn(units.Machine.Id) ?? 0, needs == default ? 0 : units.PressureWith(needs));
+            var rank = (units.Machine.IsStalled, spread?.CountOn(units.Machine.Id) ?? 0, needs == default ? 0 : units.PressureWith(needs));
             if (rank.CompareTo(bestRank) < 0 && fits(units.Machine))
             {
                 (best, bestRank) = (units.Machine, rank);
             }
 
-            if (bestRank == (fewest, 0))
+            if (bestRank == (false, fewest, 0))
             {
                 break;
             }

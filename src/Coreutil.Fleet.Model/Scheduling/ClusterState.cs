@@ -107,6 +107,9 @@ public sealed record ClusterState(
     /// <summary>True if a fleetd works on the machine, so that it follows orders and its states are current.</summary>
     public bool HasAgent(string machineId) => Machines.GetValueOrDefault(machineId) is { LeavesWith: null };
 
+    /// <inheritdoc cref="MachineState.IsStalled"/>
+    public bool IsStalled(string machineId) => Machines.GetValueOrDefault(machineId) is { IsStalled: true };
+
     public bool TakesUnits(string machineId) => HasAgent(machineId) && !Drains.ContainsKey(machineId);
 
     /// <summary>Returns the deployment under way that has a step for the unit, or null.</summary>
@@ -147,9 +150,7 @@ public sealed record ClusterState(
             return null;
         }
 
-        // A state outlasts a reboot until the machine has loaded the unit again.
-        bool isStale = state.Instance is { } instance && Machines.TryGetValue(machineId, out var machine) && machine.Instance != instance;
-        return state.UnitHash == job.Version.On(machineId) && !isStale ? state : null;
+        return state.UnitHash == job.Version.On(machineId) && state.Staleness != Staleness.EarlierBoot ? state : null;
     }
 
     /// <summary>Returns why the machine cannot load the unit's present file yet, or null.</summary>

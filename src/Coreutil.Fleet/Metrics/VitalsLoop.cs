@@ -18,7 +18,18 @@ internal sealed partial class VitalsLoop(FleetConfig config, Func<DiskUse[]> mea
 
     private const int MostFiles = 20;
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(15);
+
+    /// <summary>A restart is over at once, so it is reported for long enough that its alert gets into a message.</summary>
+    private static readonly TimeSpan _restartNews = TimeSpan.FromSeconds(90);
+
+    private readonly NetworkLinks _links = new();
     private DateTimeOffset? _confdSeen;
+
+    public LoopProgress Progress { get; } = new();
+
+    public Func<NetworkLink[]> ListLinks { get; init; } = () => [];
+
+    public Func<IEnumerable<WatchdogRestart>> ListRestarts { get; init; } = () => [];
 
     public MachineVitals Current { get; private set; } = MachineVitals.None;
 
@@ -29,9 +40,10 @@ internal sealed partial class VitalsLoop(FleetConfig config, Func<DiskUse[]> mea
     {
         for (; ; await Task.Delay(_interval, time, cancel))
         {
-            var before = Current;
+            using var pass = Progress.BeginPass();
+            var before = CountFaults();
             await Task.Run(Measure, cancel).WaitAsync(cancel);
-            if (before.FullDisks.Length != Current.FullDisks.Length || before.FailingFiles.Length != Current.FailingFiles.Length)
+            if (before != CountFaults())
             {
                 onFaultChanged();
             }
@@ -51,8 +63,13 @@ internal sealed partial class VitalsLoop(FleetConfig config, Func<DiskUse[]> mea
             IsConfdDown = confd is null && now - _confdSeen < TimeSpan.FromDays(1),
             LastBackup = ReadLastBackup(),
             FirstStart = isMember ? LocalDisk.ReadFirstUse(config.StateDirectory) : null,
+            DownLinks = _links.FindDown(ListLinks()),
+            RestartedDaemons = [.. ListRestarts().Where(one => (now - one.Time).Duration() < _restartNews).Select(one => one.Daemon)],
         };
     }
+
+    private (int, int, int, int) CountFaults() =>
+        (Current.FullDisks.Length, Current.FailingFiles.Length, Current.DownLinks.Length, Current.RestartedDaemons.Length);
 
     private bool IsFull(DiskUse disk)
     {

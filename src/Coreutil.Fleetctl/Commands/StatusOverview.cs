@@ -179,8 +179,10 @@ internal sealed partial class StatusOverview(AppOption app)
     {
         int lost = overview.Machines.Count(machine => machine.State == MachineRow.Lost);
         int away = overview.Machines.Count(machine => machine.State == MachineRow.Away);
-        string counts = $"{overview.Machines.Length - lost - away} up, {lost} lost";
-        return away > 0 ? $"{counts}, {away} away" : counts;
+        int stalled = overview.Machines.Count(machine => machine.State == MachineRow.Stalled);
+        string counts = $"{overview.Machines.Length - lost - away - stalled} up, {lost} lost";
+        counts += away > 0 ? $", {away} away" : "";
+        return stalled > 0 ? $"{counts}, {stalled} stalled" : counts;
     }
 
     private static string LastSeenOf(MachineRow machine) =>

@@ -11,11 +11,17 @@ internal sealed class UnreachableException(Exception? inner = null) : IOExceptio
 internal sealed class Backend(string endpoint, Action<string> log, TimeProvider time)
 {
     private const int Probes = 3;
+
+    /// <summary>A broken way silences all connections, so a sample of them tells as much.</summary>
+    private const int MostInspected = 200;
+
+    private static readonly TimeSpan _inspectionInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _connectTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _avoidance = TimeSpan.FromSeconds(5);
     private readonly Uri _address = new($"http://{endpoint}");
     private readonly ConcurrentDictionary<BackendConnection, bool> _connections = new();
     private long _failedAt;
+    private long _inspectedAt = time.GetTimestamp();
     private int _waiting;
     private bool _isReported;
 
@@ -42,6 +48,24 @@ internal sealed class Backend(string endpoint, Action<string> log, TimeProvider 
     public BackendClient CreateClient() => new(this, time);
 
     public void CountWaiting(int change) => Interlocked.Add(ref _waiting, change);
+
+    /// <summary>
+    /// Counts a connection whose packets are lost as a failure. Clients with a pool open no new connection for many minutes, so nothing
+    /// else would reveal that the way to the instance has broken.
+    /// </summary>
+    public void InspectConnections()
+    {
+        if (time.GetElapsedTime(_inspectedAt) < _inspectionInterval)
+        {
+            return;
+        }
+
+        _inspectedAt = time.GetTimestamp();
+        if (_connections.Take(MostInspected).Any(connection => TcpSilence.IsSilent(connection.Key.Socket)))
+        {
+            _failedAt = _inspectedAt;
+        }
+    }
 
     public void SetFrozen(bool isFrozen)
     {

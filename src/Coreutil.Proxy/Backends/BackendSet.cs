@@ -15,7 +15,15 @@ internal sealed class BackendSet(Action<string> log, TimeProvider time)
 
     public string[] Settled => Find(backend => backend.Drain.IsSettled);
 
-    public string[] Unreachable => Find(backend => backend.HasFailedLately);
+    public string[] FindUnreachable()
+    {
+        foreach (var backend in _backends.Values)
+        {
+            backend.InspectConnections();
+        }
+
+        return Find(backend => backend.HasFailedLately);
+    }
 
     public void Replace(ProxyTable table)
     {

@@ -22,6 +22,12 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
     /// <summary>Load balancers should choose another ingress. This one still serves.</summary>
     public bool IsDrained { get; init; }
 
+    /// <summary>Says in a sentence why else load balancers should choose another ingress, or is null.</summary>
+    public string? Obstacle { get; init; }
+
+    /// <summary>The value of <see cref="IngressMark.Header"/>. Null while the machine lacks the registry.</summary>
+    public string? Mark { get; init; }
+
     /// <summary>The instances that will stop, and take new requests until their present ones have ended.</summary>
     public string[] Lingering { get => field ?? []; init; }
 
@@ -125,7 +131,7 @@ public sealed record ProxyStatus(string Name, int Process, Dictionary<string, st
     /// <summary>Those of <see cref="ProxyTable.Lingering"/> whose older requests have ended.</summary>
     public string[] Settled { get => field ?? []; init; }
 
-    /// <summary>The instances that have not accepted a connection in the last seconds.</summary>
+    /// <summary>The instances that have not accepted a connection in the last seconds, or have fallen silent on an open one.</summary>
     public string[] Unreachable { get => field ?? []; init; }
 
     /// <summary>Empty unless the request has asked for them.</summary>

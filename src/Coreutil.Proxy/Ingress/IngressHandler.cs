@@ -13,8 +13,6 @@ namespace Coreutil.Proxy.Ingress;
 /// <summary>Answers one request of a client: a challenge, a redirect, a refusal, or the answer of an instance.</summary>
 internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<string> log, TimeProvider time)
 {
-    public const string ReadyPath = "/.well-known/fleet/ready";
-
     private const string ChallengePath = "/.well-known/acme-challenge/";
     private const int UsualHttpsPort = 443;
     private readonly PasswordGate _gate = new(time);
@@ -42,9 +40,9 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         {
             await WriteAsync(http, StatusCodes.Status200OK, authorization);
         }
-        else if (route is null && request.Path.Value == ReadyPath)
+        else if (route is null && request.Path.Value == IngressMark.ReadyPath)
         {
-            await TellReadinessAsync(http, index.Table.IsDrained ? "This machine is drained.\n" : null);
+            await TellReadinessAsync(http, index.Table);
         }
         else if (route is null || !BeginsWith(Forwarder.TargetOf(http), route.Rule.Prefix))
         {
@@ -82,6 +80,22 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
             string error = http.GetForwarderErrorFeature()?.Exception?.GetBaseException() is { } cause ? GoQuote.Quote(cause.Message) : "";
             log($"{client} {target} {http.Response.StatusCode} {(long)duration.TotalMilliseconds}ms {error}".TrimEnd());
         }
+    }
+
+    private static Task TellReadinessAsync(HttpContext http, ProxyTable table)
+    {
+        if (table.IsDrained)
+        {
+            return TellReadinessAsync(http, "This machine is drained.\n");
+        }
+
+        if (table.Obstacle is { } obstacle)
+        {
+            return TellReadinessAsync(http, $"{obstacle}\n");
+        }
+
+        http.Response.Headers[IngressMark.Header] = table.Mark;
+        return TellReadinessAsync(http, obstacle: null);
     }
 
     /// <summary>

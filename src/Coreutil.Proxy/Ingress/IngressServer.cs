@@ -25,7 +25,7 @@ internal sealed class IngressServer(
     /// <summary>Kestrel closes an idle connection at once, though a request may be on its way. So busy clients leave first.</summary>
     private static readonly TimeSpan _farewell = TimeSpan.FromSeconds(5);
 
-    private static readonly byte[] _readyRequest = Encoding.ASCII.GetBytes($"GET {IngressHandler.ReadyPath} ");
+    private static readonly byte[] _readyRequest = Encoding.ASCII.GetBytes($"GET {IngressMark.ReadyPath} ");
 
     private readonly TaskCompletionSource _firstTable = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Forwarder _forwarder = new(limits.SilenceTimeout);

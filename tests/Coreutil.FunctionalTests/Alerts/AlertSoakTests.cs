@@ -98,6 +98,7 @@ public sealed class AlertSoakTests
             "AlertsNotDelivered", "CertificateMissing", "ConnectIsBlocked", "EtcdDiskIsFull", "EtcdHasAlarm", "EtcdMembersUnknown",
             "FleetClusterDown", "FleetRegistryUnreachable", "FleetTimerOverdue", "FleetUnitHasWarning", "FleetUnitUnhealthy",
             "FleetNoPrimary", "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
+            "DaemonRestarted", "FleetMachineStalled", "FleetPrimaryChanged", "LinkIsDown", "ServiceUnreachable",
         ];
         Assert.Empty(Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Except(ofOtherTests));
     }

@@ -281,6 +281,11 @@ tests:
       - { series: 'fleet_alert{job="c",instance="a",name="InstanceUnreachable",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="CertificateMissing",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="ConnectIsBlocked",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="ServiceUnreachable",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetPrimaryChanged",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetMachineStalled",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="LinkIsDown",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="DaemonRestarted",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitUnhealthy",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetNoPrimary",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitHasWarning",subject="s"}', values: 1 stale }
@@ -304,6 +309,11 @@ tests:
           - { labels: '{alertname="InstanceUnreachable",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="CertificateMissing",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="ConnectIsBlocked",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="ServiceUnreachable",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetPrimaryChanged",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetMachineStalled",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="LinkIsDown",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="DaemonRestarted",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitUnhealthy",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetNoPrimary",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitHasWarning",job="c",subject="s"}', value: 1 }

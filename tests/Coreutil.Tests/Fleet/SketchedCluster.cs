@@ -104,6 +104,28 @@ internal sealed partial class SketchedCluster
     public void ChangeMachines(string ids, Func<MachineState, MachineState> change) =>
         Array.ForEach(ids.Split(' '), id => Set(change(Registry.Machines[id])));
 
+    /// <summary>Changes a machine, and filters its states as a snapshot of the store does.</summary>
+    public void ChangeWithStates(string id, Func<MachineState, MachineState> change)
+    {
+        ChangeMachines(id, change);
+        foreach (var state in Registry.States.Where(state => state.MachineId == id))
+        {
+            Set(StaleStates.Filter(state, Registry.Machines[id]));
+        }
+    }
+
+    public void Stall(string id, bool hidesStates = true) => ChangeWithStates(id, machine => machine with
+    {
+        Vitals = machine.Vitals with { Stalls = ["its part hangs"], HasStaleStates = hidesStates },
+    });
+
+    /// <summary>Adds a healthy instance with <c>Port=</c>, whose endpoint is <c>MACHINE:PORT</c>.</summary>
+    public PublishedState Serve(string name, string on, int port, string demands = "")
+    {
+        var job = Run(name, $"[X-Fleet]\nPort={port}\n{demands}\n", on);
+        return Set(Publish(job, "active", "running") with { Endpoint = $"{on}:{port}" });
+    }
+
     public void Lose(string machineId) => Registry = Registry with { Machines = Registry.Machines.Remove(machineId) };
 
     /// <summary>Stores versions of a secret. The first one is current.</summary>

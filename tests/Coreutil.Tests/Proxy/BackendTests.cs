@@ -111,8 +111,32 @@ public sealed class BackendTests : IDisposable
 
         await Assert.ThrowsAsync<UnreachableException>(backend.ConnectAsync);
 
-        Assert.Equal([$"{_instance.LocalEndPoint}"], set.Unreachable);
+        Assert.Equal([$"{_instance.LocalEndPoint}"], set.FindUnreachable());
         Assert.Same(backend, await pool.UseAsync(Task.FromResult, new(IPAddress.Loopback, "", HasAffinity: true), Cancel).Soon());
+    }
+
+    [Fact]
+    public async Task An_instance_is_reported_when_an_open_connection_loses_its_packets_but_not_while_it_only_reads_nothing()
+    {
+        const int LowestTtl = 21;
+        var (set, backend) = Serve();
+        _instance.Listen();
+        await using var connection = await backend.ConnectAsync();
+        using var accepted = await _instance.AcceptAsync(Cancel);
+        await connection.WriteAsync(new byte[1], Cancel);
+        Assert.False(IsReported());
+
+        // With IP_MINTTL of ip(7), the kernel drops every further packet of this connection.
+        accepted.SetRawSocketOption((int)ProtocolType.IP, LowestTtl, BitConverter.GetBytes(255));
+        await connection.WriteAsync(new byte[1], Cancel);
+
+        await Eventually.IsTrueAsync(IsReported, "the silence is not noticed");
+
+        bool IsReported()
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            return set.FindUnreachable() is [_];
+        }
     }
 
     [Fact]

@@ -97,6 +97,9 @@ public sealed class IngressVisitorTests : IAsyncDisposable
         Assert.Matches("own$", await early);
         Assert.Matches(" 200 ", await _bench.GetAsync(Ready, "other"));
 
+        await _bench.AskAsync(new(table with { Obstacle = "Cut off." }));
+        Assert.Matches("(?s) 503 .*Cut off.\n$", await _bench.GetAsync(Ready, "other"));
+
         await _bench.AskAsync(new(table with { IsDrained = true }));
         Assert.Matches(" 503 ", await _bench.GetAsync(Ready, "other"));
         Assert.Matches("own$", await _bench.GetAsync(Ready));

@@ -4,6 +4,7 @@ using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Proxy.Control;
 
@@ -20,10 +21,13 @@ public sealed class ConnectProbes(LocalUnits units, Workloads workloads, Action 
 
     public BlockedConnection[] Blocked { get; private set; } = [];
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; await Task.Delay(_interval, time, cancel))
         {
+            using var pass = Progress.BeginPass();
             var clients =
                 units.Current.Where(unit => unit.Value is { IsLaunched: true, Application: { HasOwnNetwork: true, Connections: [_, ..] } });
             var results = await Task.WhenAll(clients.Select(unit => ProbeAsync(unit.Key, unit.Value, cancel)));

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Inspection;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Agent.Inspection;
@@ -28,10 +29,13 @@ public sealed partial class MemoryWatch(LocalUnits units, Workloads workloads, U
     public Func<long?> CountKills { get; init; } = () =>
         KernelTable.Read("/sys/fs/cgroup/memory.events").Number("oom_kill") ?? KernelTable.Read("/proc/vmstat").Number("oom_kill");
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; await Task.Delay(_interval, time, cancel))
         {
+            using var pass = Progress.BeginPass();
             await CountAsync(cancel);
             await RaiseContainersAsync(cancel);
         }

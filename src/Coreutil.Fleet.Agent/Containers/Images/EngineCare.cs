@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Microsoft.Extensions.Logging;
 
@@ -25,11 +26,14 @@ public sealed partial class EngineCare(MachineImages images, string machineId, T
     public static async Task<string[]> ListImagesAsync(EngineClient client, CancellationToken cancel) =>
         Array.FindAll(await client.RunAsync(["images", "--format={{.Repository}}:{{.Tag}}"], cancel), IsOwn);
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         while (true)
         {
             await Task.Delay(_period, time, cancel);
+            using var pass = Progress.BeginPass();
             var logged = _failures;
             _failures = [];
             if (images.Uses.NeedsCare && images.Engine.WasUsed && images.Engine.Find() is { } client)

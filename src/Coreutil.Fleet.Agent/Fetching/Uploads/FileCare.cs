@@ -1,5 +1,6 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Uploads;
 using Microsoft.Extensions.Logging;
@@ -44,6 +45,8 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
         }
     }
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         RemoveUnfinished();
@@ -58,6 +61,7 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
                 (_lacking, lack, pause) = (Waiting.NewSignal(), Lack.Current, TimeSpan.Zero);
             }
 
+            using var pass = Progress.BeginPass();
             lack = await PassAsync(lack, cancel);
             pause = PauseAfter(lack, pause);
         }

@@ -1,6 +1,7 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Uploads;
@@ -36,6 +37,7 @@ public sealed class MachineFiles : IDisposable
             Space.Add(store.Location, Own.ListSpareAsync);
             var care = new FileCare(Own, keys, paths, time, log);
             Loops = [care.RunAsync, care.WatchAsync];
+            Progress = care.Progress;
         }
 
         Loops = [.. Loops, cancel => Space.RunAsync(time, cancel)];
@@ -53,6 +55,9 @@ public sealed class MachineFiles : IDisposable
     public ClusterFiles Cluster { get; }
 
     public Func<CancellationToken, Task>[] Loops { get; } = [];
+
+    /// <summary>Null on a machine that keeps no uploads.</summary>
+    public LoopProgress? Progress { get; }
 
     public void Dispose() => _http.Dispose();
 

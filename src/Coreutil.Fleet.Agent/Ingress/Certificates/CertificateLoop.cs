@@ -1,6 +1,7 @@
 using System.Net;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Settings;
@@ -38,6 +39,8 @@ public sealed class CertificateLoop(
     /// <summary>The number of hosts with an order or a check under way.</summary>
     public int RunningCalls => _calls.Values.Count(call => !call.IsCompleted);
 
+    public LoopProgress Progress { get; } = new();
+
     public async Task RunAsync(CancellationToken cancel)
     {
         if (config.FindMistake() is { } warning)
@@ -50,6 +53,7 @@ public sealed class CertificateLoop(
         {
             for (; ; await Task.Delay(_pause, time, cancel))
             {
+                using var pass = Progress.BeginPass();
                 await PassAsync(stop.Token);
             }
         }

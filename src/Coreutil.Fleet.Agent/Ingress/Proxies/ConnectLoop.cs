@@ -2,6 +2,7 @@ using System.Net;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Ingress.Routing;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Proxy.Control;
@@ -10,9 +11,12 @@ using Listeners = System.Collections.Immutable.ImmutableDictionary<string, Coreu
 
 namespace Coreutil.Fleet.Ingress.Proxies;
 
-/// <summary>Runs the proxy of <c>Connect=</c> while a unit of this machine needs it.</summary>
+/// <summary>
+/// Runs the proxy of <c>Connect=</c> while a unit of this machine needs it. It tries an instance again only after a suspicion, because
+/// MySQL, for one, blocks a host that keeps making bare connections.
+/// </summary>
 internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimeProvider time, ILogger log)
-    : ProxyLoop(process, view, log), ILocalPorts
+    : ProxyLoop(process, view, new(patrol: null, time), new(time), log), ILocalPorts
 {
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(100);
     private readonly Lock _lock = new();
@@ -23,6 +27,9 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
     private Listeners _wanted = [];
     private volatile Served? _served;
     private IPAddress[] _addresses = [];
+
+    /// <inheritdoc cref="MachineVitals.UnreachableEndpoints"/>
+    public string[] Unreachable { get; private set; } = [];
 
     /// <summary>Returns why the address cannot be added to lo, or null.</summary>
     public Func<IPAddress, string?> AddAddress { get; init; } = LoopbackAddresses.Add;
@@ -75,16 +82,21 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
         var refusals = KeepAddresses([.. wanted?.Values.Where(one => one.Address is not null) ?? []]);
         if (wanted is { IsEmpty: false })
         {
-            var status = await KeepAsync(View.Read(), wanted, table => Build(wanted, table), cancel);
+            var status = await KeepAsync(View.Read(), wanted, table => ListServices(wanted, table), table => Build(wanted, table), cancel);
+            Report(Probes.Unreachable);
             refusals.ForEach(refusal => status?.PortErrors[refusal.Listener] = refusal.Reason);
             _served = status is null ? null : new(wanted, status);
             return;
         }
 
         _served = null;
+        Report([]);
         await (wanted is null ? Task.CompletedTask : StopAsync(cancel));
         await changed.WaitAsync(cancel);
     }
+
+    private static IEnumerable<Job[]> ListServices(Listeners ports, RoutingTable table) =>
+        ports.Values.Select(one => one.Service).Distinct().Select(table.UnitsOf);
 
     private static ProxyTable Build(Listeners ports, RoutingTable table) =>
         new(Routes: [], [.. ports.Values.Select(one => PortOf(one, table))]) { Frozen = [.. table.FindDemoted()] };
@@ -93,6 +105,15 @@ internal sealed class ConnectLoop(ProxyProcess process, RoutingView view, TimePr
     {
         var units = table.UnitsOf(connection.Service);
         return new(connection.Port, table.EndpointsOf(units), connection.Address) { IsDraining = table.IsDraining(units) };
+    }
+
+    private void Report(string[] unreachable)
+    {
+        if (!unreachable.SequenceEqual(Unreachable))
+        {
+            Unreachable = unreachable;
+            OnChanged?.Invoke();
+        }
     }
 
     /// <summary>The proxy lacks the right to this. Each pass adds them, because a restart of the network removes them.</summary>

@@ -7,14 +7,12 @@ namespace Coreutil.Fleet.Ingress.Proxies;
 /// Finds the instances that accept no connection from this machine. Only an instance's own machine checks its health, so nothing else
 /// reveals a firewall on the way before a visitor does. Not thread-safe.
 /// </summary>
-internal sealed class EndpointProbes(TimeProvider time)
+/// <param name="patrol">The interval for an endpoint that nothing speaks against. Null: it is tried only once.</param>
+internal sealed class EndpointProbes(TimeSpan? patrol, TimeProvider time)
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _usualAnswer = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _intervalAfterFailure = TimeSpan.FromSeconds(2);
-
-    /// <summary>It is long, because some programs log each connection without a request.</summary>
-    private static readonly TimeSpan _interval = TimeSpan.FromMinutes(1);
 
     private Dictionary<string, Probe> _probes = [];
 
@@ -24,7 +22,7 @@ internal sealed class EndpointProbes(TimeProvider time)
     public string[] Pending => Find(isReached: null);
 
     /// <summary>Follows exactly these endpoints. It does not wait for a silent one.</summary>
-    /// <param name="suspects">The endpoints to which the proxy has failed to connect.</param>
+    /// <param name="suspects">The endpoints that the proxy or another machine has failed to reach.</param>
     public async Task UpdateAsync(IEnumerable<string> endpoints, string[] suspects, CancellationToken cancel)
     {
         _probes = endpoints.Distinct().ToDictionary(endpoint => endpoint, endpoint => Continue(endpoint, suspects, cancel));
@@ -37,7 +35,7 @@ internal sealed class EndpointProbes(TimeProvider time)
     private Probe Continue(string endpoint, string[] suspects, CancellationToken cancel)
     {
         var last = _probes.GetValueOrDefault(endpoint);
-        var interval = last?.IsReached == false || suspects.Contains(endpoint) ? _intervalAfterFailure : _interval;
+        var interval = last?.IsReached == false || suspects.Contains(endpoint) ? _intervalAfterFailure : patrol ?? TimeSpan.MaxValue;
         if (last is not null && (!last.Attempt.IsCompleted || time.GetElapsedTime(last.Begun) < interval))
         {
             return last;

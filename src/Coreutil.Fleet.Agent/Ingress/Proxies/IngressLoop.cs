@@ -15,19 +15,23 @@ namespace Coreutil.Fleet.Ingress.Proxies;
 /// <summary>Runs the ingress of this machine, and gives it the routes and the opened certificates and passwords.</summary>
 internal sealed class IngressLoop(
     IngressConfig config, ProxyProcess process, RoutingView view, ISecretSource secrets, TimeProvider time, ILogger log)
-    : ProxyLoop(process, view, log)
+    : ProxyLoop(process, view, new(_patrol, time), new(time), log)
 {
     /// <summary>Stands for the ACME account among the hosts.</summary>
     private const string Account = "";
 
+    private static readonly TimeSpan _askTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _countInterval = TimeSpan.FromSeconds(5);
-    private readonly EndpointProbes _probes = new(time);
+
+    /// <summary>It is long, because some programs log each connection without a request.</summary>
+    private static readonly TimeSpan _patrol = TimeSpan.FromMinutes(1);
+
+    private readonly ReadinessWatch _watch = new((other, cancel) => IngressClient.AskAsync(other, _askTimeout, cancel), time);
     private readonly RoutePasswords _passwords = new(secrets);
     private readonly List<ClosedRoute> _closed = [];
     private ImmutableDictionary<string, (SecretVersion Version, string Text)> _opened = [];
     private string[] _hostsWithoutCertificate = [];
-
-    public string MachineId { get; init; } = "";
+    private IngressReadiness? _readiness;
 
     public IngressReport Report { get; private set; } = IngressReport.Empty;
 
@@ -86,10 +90,10 @@ internal sealed class IngressLoop(
             await _passwords.OpenAsync(new(snapshot, View.IsRecovering), cancel);
         }
 
-        var status = await KeepAsync(snapshot, (_opened, _passwords.Opened), Build, cancel);
+        var status = await KeepAsync(snapshot, (_opened, _passwords.Opened), ListServices, Build, cancel);
         if (Table is not null)
         {
-            await ReportAsync(Table, status, cancel);
+            UpdateReport(Table, status);
         }
 
         if (unreadable is not null)
@@ -97,6 +101,20 @@ internal sealed class IngressLoop(
             throw unreadable;
         }
     }
+
+    protected override ProxyTable Finish(ProxyTable table, CancellationToken cancel)
+    {
+        bool hasStore = View.HasStore;
+        string? obstacle = _watch.Follow(_readiness!, hasStore, cancel);
+        string? mark = hasStore ? IngressClient.MarkOf(MachineId) : null;
+        return (obstacle, mark) == (table.Obstacle, table.Mark) ? table : table with { Obstacle = obstacle, Mark = mark };
+    }
+
+    /// <summary>An ingress without visitors would otherwise seem to reach a dead instance, and the others would give way to it.</summary>
+    protected override IEnumerable<string> ListSuspectsOfOthers(RegistrySnapshot snapshot) =>
+        snapshot.Machines.Values.SelectMany(machine => machine.Ingress?.Report?.Unreachable ?? []);
+
+    private static IEnumerable<Job[]> ListServices(RoutingTable table) => table.Routes.Select(routed => routed.Units);
 
     /// <summary>
     /// A failure of the store ends the pass, because a table without a certificate would take that from the proxy. A damaged value is
@@ -130,17 +148,16 @@ internal sealed class IngressLoop(
     }
 
     /// <param name="status">Null if no proxy runs.</param>
-    private async Task ReportAsync(ProxyTable table, ProxyStatus? status, CancellationToken cancel)
+    private void UpdateReport(ProxyTable table, ProxyStatus? status)
     {
-        await _probes.UpdateAsync(table.Routes.SelectMany(route => route.Instances), status?.Unreachable ?? [], cancel);
         string[] drained = status?.Drained ?? [.. table.Stopping.Keys];
 
         // Nothing can ask a proxy that was replaced, and it may still have requests.
         var report = new IngressReport(
             Draining: [.. table.Stopping.Keys.Except(drained), .. table.Lingering],
             Drained: Process.HasPredecessor ? [] : drained,
-            _probes.Unreachable,
-            Pending: [.. _probes.Pending, .. _hostsWithoutCertificate])
+            Probes.Unreachable,
+            Pending: [.. Probes.Pending, .. _hostsWithoutCertificate])
         {
             Closed = [.. _closed],
             Settled = status?.Settled ?? table.Lingering,
@@ -154,6 +171,7 @@ internal sealed class IngressLoop(
 
     private ProxyTable Build(RoutingTable table)
     {
+        _readiness = new(table, MachineId);
         var secure = table.FindSecureHosts();
         _hostsWithoutCertificate = [.. secure.Keys.Except(_opened.Keys)];
         var ordered = secure.Where(host => host.Value is null).ToDictionary();

@@ -1,5 +1,7 @@
+using Coreutil.Core.Net;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
@@ -15,19 +17,20 @@ public sealed class MachineProxies
     private readonly IngressLoop _ingress;
     private readonly ConnectLoop _connect;
 
-    /// <param name="onChanged">Called when <see cref="IngressState"/> has changed.</param>
+    /// <param name="onChanged">Called when <see cref="IngressState"/> or <see cref="UnreachableServices"/> has changed.</param>
     public MachineProxies(
         FleetConfig config, string machineId, IUnitManager manager, ISecretSource secrets, Func<RoutingView> newView, Action onChanged,
         TimeProvider time, ILogger log)
     {
         _config = config.Ingress;
         string ports = $"--ports {_config.Ports.Http} {_config.Ports.Https}";
+        _connect = new(NewProcess("connect", ""), newView(), time, log) { MachineId = machineId, OnChanged = onChanged };
         _ingress = new(_config, NewProcess(ProxyProcess.IngressRole, ports), newView(), secrets, time, log)
         {
             MachineId = machineId,
             OnChanged = onChanged,
+            ListUnreachableServices = () => _connect.Unreachable,
         };
-        _connect = new(NewProcess("connect", ""), newView(), time, log);
 
         ProxyProcess NewProcess(string role, string arguments) => new(role, arguments, config.StateDirectory, manager, time);
     }
@@ -36,11 +39,19 @@ public sealed class MachineProxies
 
     public RouteTraffic Traffic => _ingress.Traffic;
 
+    /// <inheritdoc cref="MachineVitals.UnreachableEndpoints"/>
+    public string[] UnreachableServices => _connect.Unreachable;
+
+    public LoopProgress IngressProgress => _ingress.Progress;
+
+    public LoopProgress ConnectProgress => _connect.Progress;
+
     public IngressState? IngressState => _config.IsEnabled
         ? new(_config.Ports.Http, _config.Ports.Https, _config.AcmeDirectory is not null, _ingress.Error)
         {
             Report = _ingress.Report,
             Options = _config.FormatOptions(),
+            Addresses = [.. LocalAddress.All().Take(IngressClient.MostAddresses).Select(address => $"{address}")],
         }
         : null;
 

@@ -16,6 +16,9 @@ public sealed class RoutingView(RegistryMirror mirror, AssignmentWatch watch, Kn
     /// <summary>All machines may have expired in an outage of the store, and each has one TTL to register again.</summary>
     public bool IsRecovering => time.GetElapsedTime(_blindAt) < agentTtl;
 
+    /// <inheritdoc cref="AssignmentWatch.HasRecentBeat"/>
+    public bool HasStore => watch.HasRecentBeat(agentTtl);
+
     /// <inheritdoc cref="RoutingTable.Declining"/>
     public Func<Instance[]> ListDeclining { get; init; } = () => [];
 

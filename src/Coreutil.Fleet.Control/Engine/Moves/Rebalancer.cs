@@ -33,7 +33,7 @@ public sealed class Rebalancer(ClusterState state, StopLimits limits, IEnumerabl
 
     private IEnumerable<Candidate> Candidates(Func<ImmutableArray<Job>, string, MachineState?> findTarget, bool isNow)
     {
-        foreach (var source in Board.ByLoad.Reverse().Where(machine => state.HasAgent(machine.Id) && !state.Drains.ContainsKey(machine.Id)))
+        foreach (var source in Board.ByLoad.Reverse().Where(machine => state.TakesUnits(machine.Id) && !machine.IsStalled))
         {
             foreach (var group in Board.GroupsOn(source.Id).Reverse().Where(IsMovable))
             {
@@ -71,7 +71,10 @@ public sealed class Rebalancer(ClusterState state, StopLimits limits, IEnumerabl
     {
         var needs = Resources.Sum(group);
         double mostPressure = Math.Max(1, Board.PressureOn(state.Machines[from], default));
-        return _planner.Choose(group, machine => isBetter(machine.Id) && Board.PressureOn(machine, needs) <= mostPressure);
+        return _planner.Choose(group, IsSuitable);
+
+        bool IsSuitable(MachineState machine) =>
+            !machine.IsStalled && isBetter(machine.Id) && Board.PressureOn(machine, needs) <= mostPressure;
     }
 
     private bool IsMovable(ImmutableArray<Job> group) =>

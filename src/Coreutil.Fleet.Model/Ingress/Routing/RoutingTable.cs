@@ -24,6 +24,9 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     /// <summary>The standbys of the own machine, each with that machine. One that is cut off has no snapshot that shows them.</summary>
     public Instance[] Declining { get; init; } = [];
 
+    /// <summary>The endpoints that accept no connection from the machine for which this table is made.</summary>
+    public string[] Unreachable { get; init; } = [];
+
     /// <summary>If two services name one address despite the rules of admission, the older one keeps it.</summary>
     public IEnumerable<RoutedService> Routes => FindOwners(Loaded, job => job.Application.Routes);
 
@@ -62,22 +65,51 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     }
 
     /// <summary>
-    /// Returns the instances that get clients: the healthy ones, or else the busy and lingering ones. An instance on a vanished machine
-    /// counts only while its service has no other one. Then it can do no harm, and perhaps only its fleetd is gone.
+    /// Returns the instances that get clients. Each of these counts only while its service has no better one, from the best to the worst:
+    /// one that is busy or lingers, one that cannot reach its <c>Connect=</c>, one on a vanished machine, and one that is unreachable.
+    /// Such a last choice can do no harm, and the suspicion may be wrong.
     /// </summary>
     public (PublishedState State, string Endpoint)[] FindServing(Job[] units)
     {
-        var usable =
-            from state in FindEligible(units)
-            let endpoint = state.IsBusy || state.IsLingering ? state.Withdrawal!.Endpoint : state.Endpoint
-            where IsAddress(endpoint)
-            group (state, endpoint) by (IsVanished: !MayLive(state.MachineId), IsBusy: state.Endpoint is null);
-        return usable.MinBy(rank => rank.Key)?.ToArray() ?? [];
+        var ranks = FindCandidates(units).GroupBy(one => (
+            IsUnreachable: Unreachable.Contains(one.Endpoint),
+            IsVanished: !MayLive(one.State.MachineId),
+            LacksService: LacksService(one.State),
+            IsBusy: one.State.Endpoint is null));
+        return ranks.MinBy(rank => rank.Key)?.ToArray() ?? [];
+    }
+
+    /// <summary>Returns all instances that may get clients, whether there are better ones or not.</summary>
+    public IEnumerable<(PublishedState State, string Endpoint)> FindCandidates(Job[] units) =>
+        from state in FindEligible(units)
+        let endpoint = state.IsBusy || state.IsLingering ? state.Withdrawal!.Endpoint : state.Endpoint
+        where IsAddress(endpoint)
+        select (state, endpoint);
+
+    /// <summary>True if the instance has a <c>Connect=</c> whose service runs, but which the instance cannot reach.</summary>
+    public bool LacksService(PublishedState state)
+    {
+        var vitals = snapshot.Machines.GetValueOrDefault(state.MachineId)?.Vitals ?? MachineVitals.None;
+        if (vitals.BlockedConnections.Any(blocked => blocked.Unit == state.UnitName))
+        {
+            return true;
+        }
+
+        return vitals.UnreachableEndpoints is not [] && snapshot.Jobs[state.UnitName].Application.Connections.Any(IsUnreachable);
+
+        bool IsUnreachable(Connection connection)
+        {
+            string[] endpoints = [.. FindCandidates(UnitsOf(connection.Service)).Select(one => one.Endpoint)];
+            return endpoints is not [] && endpoints.All(vitals.UnreachableEndpoints.Contains);
+        }
     }
 
     public string[] EndpointsOf(Job[] units) => [.. FindServing(units).Select(one => one.Endpoint)];
 
-    public PublishedState[] FindHealthy(Job[] units) =>
+    public PublishedState[] FindHealthy(Job[] units) => Array.FindAll(FindPresumedHealthy(units), state => state.Staleness is null);
+
+    /// <summary>Includes the instances that were healthy when their machine stalled.</summary>
+    public PublishedState[] FindPresumedHealthy(Job[] units) =>
         [.. FindEligible(units).Where(state => IsAddress(state.Endpoint) && MayLive(state.MachineId))];
 
     /// <summary>True if a unit is stopping and still wanted, so a successor follows.</summary>
@@ -143,15 +175,14 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
         from job in units
         from state in snapshot.StatesOf(job.Name)
         let isMovingAway = state.IsLingering && job.TargetMachine is null
-        where (job.IsGlobal || job.TargetMachine == state.MachineId || isMovingAway) && IsOfPresentBoot(state)
+        where (job.IsGlobal || job.TargetMachine == state.MachineId || isMovingAway) && !IsOnGoneMachine(state)
         select state;
 
     private bool IsWithdrawn(PublishedState state, WithdrawalReason reason) => state.Withdrawal?.Reason == reason
-        && IsAddress(state.Withdrawal.Endpoint) && MayLive(state.MachineId) && IsOfPresentBoot(state);
+        && IsAddress(state.Withdrawal.Endpoint) && MayLive(state.MachineId) && !IsOnGoneMachine(state);
 
-    private bool IsOfPresentBoot(PublishedState state) => snapshot.Machines.TryGetValue(state.MachineId, out var machine)
-        ? state.Instance is null || state.Instance == machine.Instance
-        : snapshot.Absent.GetValueOrDefault(state.MachineId)?.IsGone != true;
+    private bool IsOnGoneMachine(PublishedState state) =>
+        !snapshot.Machines.ContainsKey(state.MachineId) && snapshot.Absent.GetValueOrDefault(state.MachineId) is { IsGone: true };
 
     private bool MayLive(string machineId) => isRecovering || snapshot.Machines.ContainsKey(machineId);
 }

@@ -20,6 +20,9 @@ public sealed record FiredAlert(Alert Alert, DateTimeOffset? Told = null, bool H
 /// <param name="Secret">The name of the secret with the URLs.</param>
 public sealed record AlertSetting(string Secret, DateTimeOffset Time);
 
+/// <summary>The last primary of a service with <c>CheckPrimary=</c>.</summary>
+public sealed record KnownPrimary(string Unit, string Machine);
+
 /// <summary>All that the next leader must know about alerts. Only the leader writes it.</summary>
 /// <param name="Pending">The faults that have lasted for a while, but not yet for their delay.</param>
 public sealed record AlertLedger(FiredAlert[] Fired, Alert[] Pending)
@@ -31,6 +34,9 @@ public sealed record AlertLedger(FiredAlert[] Fired, Alert[] Pending)
 
     /// <summary>When the last message was begun.</summary>
     public DateTimeOffset? Attempted { get; init; }
+
+    /// <summary>They are stored, because the leader may die together with a primary.</summary>
+    public KnownPrimary[] Primaries { get => field ?? []; init; }
 
     public string? DeliveryError { get; init; }
 

@@ -13,6 +13,9 @@ public sealed record IngressState(int HttpPort, int HttpsPort, bool HasAcme, str
 
     /// <summary>The options of <c>coreutil setup</c> for such an ingress, which a recovery names. Null before revision 7.</summary>
     public string? Options { get; init; }
+
+    /// <summary>The machine's addresses on all its networks, at which an ingress that is cut off may still reach this one.</summary>
+    public string[] Addresses { get => field ?? []; init; }
 }
 
 /// <summary>What only an ingress knows about the instances and hosts of the routes. All lists are empty while all is well.</summary>

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Coreutil.Fleet.Registry.Records;
 
 /// <summary>
@@ -21,7 +23,24 @@ public sealed record MachineVitals(
     /// <summary>Null unless the kernel has killed for lack of memory lately.</summary>
     public MemoryKills? Kills { get; init; }
 
+    /// <summary>The parts of the machine that hang or fail, each as a sentence such as "its unit manager does not answer".</summary>
+    public string[] Stalls { get => field ?? []; init; }
+
+    /// <summary>One of the <see cref="Stalls"/> keeps fleetd from seeing its units, so their published states may be untrue.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasStaleStates { get; init; }
+
+    /// <summary>The instances behind a <c>Connect=</c> of this machine that accept no connection from it.</summary>
+    public string[] UnreachableEndpoints { get => field ?? []; init; }
+
+    /// <summary>The network interfaces that have lost their link.</summary>
+    public string[] DownLinks { get => field ?? []; init; }
+
+    /// <summary>The daemons that systemd's watchdog has restarted lately.</summary>
+    public string[] RestartedDaemons { get => field ?? []; init; }
+
     internal bool IsEmpty => this is { BlockedConnections: [], Kills: null }
+        and { Stalls: [], UnreachableEndpoints: [], DownLinks: [], RestartedDaemons: [] }
         and { FullDisks: [], FailingRoutes: [], FailingFiles: [], IsConfdDown: false, LastBackup: null, FirstStart: null };
 }
 

@@ -47,6 +47,7 @@ internal static class FleetdCommand
                 config, manager,
                 stop => LocalUnitManager.EnsureRunningAsync(context, config, manager, new(IPAddress.Loopback, 2379), openFiles, stop),
                 log, context.Time, cancel);
+            watchdog.IsAlive = () => daemon.IsAlive;
             string file = request.ConfigFile ?? FleetConfig.DefaultFile;
             using var signals = new FleetdSignals(daemon, () => minimum.Follow(Reread(context, request, log)), file, context.Out, log);
             Task[] ofCluster = place is null ? [] : ServeCluster(context, place, daemon, log, cancel);

@@ -77,6 +77,7 @@ internal static partial class NodeCommand
         {
             await using var fleet = await FleetDaemon.StartAsync(
                 config, manager, StartUnitdAsync, logs.CreateLogger("fleetd"), context.Time, cancel);
+            watchdog.IsAlive = () => store.Server?.IsAlive() != false && fleet.IsAlive;
             await using var invitations = new InvitationSocket(
                 request, member.Files, stop => member.OpenForMembersAsync(store.Server!, fleet, stop), log, context.Time);
             await invitations.ListenAsync(cancel);

@@ -1,3 +1,4 @@
+using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
@@ -44,6 +45,30 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
 
         Assert.InRange(CountWrites(_machine.Layout.State(Unit, FakeMachine.Id)), 3, 4);
         Assert.InRange(CountWrites(_machine.Layout.Heartbeat(Unit)), 3, 4);
+    }
+
+    [Theory]
+    [InlineData(true, 3)]
+    [InlineData(false, 0)]
+    public async Task A_publication_that_keeps_failing_is_no_progress_unless_the_store_is_the_cause(bool isLocal, int looks)
+    {
+        _machine.Manager.OnReadingStates = () => throw (isLocal ? new IOException("read-only") : new EtcdProtocolException("no answer"));
+        _machine.Run(_machine.Publisher.RunAsync);
+        await Eventually.IsTrueAsync(() => _machine.Watch.IsLive, "the watch does not begin");
+
+        await LookAfterPassAsync();
+        await LookAfterPassAsync();
+        Assert.Equal(looks, await LookAfterPassAsync());
+
+        _machine.Manager.OnReadingStates = null;
+        Assert.Equal(0, await LookAfterPassAsync());
+
+        async Task<int> LookAfterPassAsync()
+        {
+            await PassAsync(_second);
+            await _machine.Time.UntilAwaitedAsync(_second);
+            return _machine.Publisher.Progress.Look();
+        }
     }
 
     [Fact]

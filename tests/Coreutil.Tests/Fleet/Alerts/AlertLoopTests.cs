@@ -228,7 +228,7 @@ public sealed partial class AlertLoopTests : IDisposable
         string shown = Run("status");
         Run("destroy bad");
         _fleet.Pass(20);
-        _fleet.Do(Leader.Kill);
+        string lost = KillLeader();
         _fleet.Pass(100);
         Assert.Equal(0, _receiver.Heartbeats);
 
@@ -236,12 +236,12 @@ public sealed partial class AlertLoopTests : IDisposable
         _fleet.Pass(70);
 
         Assert.Contains($"AlertsNotDelivered: messages wait, because ALERT_URL {reason}", shown, StringComparison.Ordinal);
-        Assert.Equal([$"ended {Failed}"], _receiver.Entries);
+        Assert.Equal([$"ended {Failed}", lost], _receiver.Entries);
         Assert.NotEqual(0, _receiver.Heartbeats);
         Assert.NotEqual(0, _log.Count(reason));
         Assert.DoesNotMatch(@"hush|\.invalid", shown + string.Concat(_log.Lines));
         AssertOneMessageAMinute();
-        Run("alerts");
+        Assert.DoesNotMatch("AlertsNotDelivered|FleetUnitFailed", _fleet.Fleetctl("alerts").Text);
     }
 
     [Fact]
@@ -249,10 +249,10 @@ public sealed partial class AlertLoopTests : IDisposable
     {
         _fleet.Start(ScriptedFleet.Text("v1", "MachineMetadata=no=where"), "homeless");
         _fleet.Pass(500);
-        _fleet.Do(Leader.Kill);
-        _fleet.Pass(100);
+        string lost = KillLeader();
+        _fleet.Pass(160);
 
-        Assert.Equal(["firing FleetUnitNotRunning homeless.service"], _receiver.Entries);
+        Assert.Equal([lost, "firing FleetUnitNotRunning homeless.service"], _receiver.Entries);
     }
 
     [Fact]
@@ -370,6 +370,14 @@ public sealed partial class AlertLoopTests : IDisposable
         var edge = Fleets.Machine("edge") with { IsNative = true, IsEngineDisabled = true, Ingress = new(80, 443, HasAcme: false) };
         _fleet.Do(cancel => _fleet.User.RegisterMachineAsync(edge, TimeSpan.FromDays(1), cancel));
         _fleet.Drain("edge");
+    }
+
+    /// <summary>Returns the entry that tells of the loss.</summary>
+    private string KillLeader()
+    {
+        var leader = Leader;
+        _fleet.Do(leader.Kill);
+        return $"firing FleetMachineLost {leader.Id}";
     }
 
     private void StartBadUnit() => _fleet.Start(ScriptedFleet.Text("false"), "bad");

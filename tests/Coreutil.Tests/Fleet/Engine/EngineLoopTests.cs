@@ -3,6 +3,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Raft.Simulation;
 
@@ -54,6 +55,30 @@ public sealed class EngineLoopTests : IAsyncLifetime
         _machine.Keys.IsWatchHeld = false;
         await UntilAsync(() => Assignment("m1") is not null);
         Assert.Equal(before, Assignment("m2"));
+    }
+
+    [Fact]
+    public async Task A_leader_that_has_lost_a_link_offers_the_lease_once_and_only_to_a_machine_with_all_its_links()
+    {
+        const string Offer = "leaves the engine to another one";
+        await SetLinksAsync("m1", "eth1");
+        await SetLinksAsync("m2", "eth1");
+        Start();
+        await UntilAsync(() => Assignment("m1") is not null);
+        Assert.Equal(0, _machine.Log.Count(Offer));
+
+        await SetLinksAsync("m2");
+        await UntilAsync(() => Lease is null);
+
+        await UntilAsync(() => Lease is not null);
+        await PassAsync(3);
+        Assert.Equal(1, _machine.Log.Count(Offer));
+
+        Task SetLinksAsync(string id, params string[] down)
+        {
+            var machine = Fleets.Machine(id) with { IsNative = true, Instance = id, Vitals = MachineVitals.None with { DownLinks = down } };
+            return Registry.RetakeMachineAsync(machine, _day, CancellationToken.None);
+        }
     }
 
     // The machine of the second unit publishes its state late.

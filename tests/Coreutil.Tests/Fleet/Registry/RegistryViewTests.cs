@@ -1,7 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Raft.Simulation;
 
 namespace Coreutil.Tests.Fleet.Registry;
@@ -64,6 +66,16 @@ public sealed class RegistryViewTests
 
     private static string Describe(RegistrySnapshot snapshot) => JsonSerializer.Serialize(snapshot, _plain);
 
+    private static MachineState AnyMachine(string id, SeededRandom random) => Fleets.Machine(id, "disk=hdd") with
+    {
+        IsNative = random.Chance(80),
+        Instance = random.Of("one", "two"),
+        Vitals = MachineVitals.None with { Stalls = random.Chance(50) ? [] : [random.Of("a", "b")], HasStaleStates = random.Chance(50) },
+    };
+
+    private static PublishedState AnyState(string unit, string machine, string hash, SeededRandom random) =>
+        new(unit, machine, new("loaded", random.Of("active", "failed"), "dead"), hash) { Instance = random.Of("one", "two") };
+
     private static (string Name, string Value) AnyKey(SeededRandom random)
     {
         string unit = random.Of("a.service", "ab.service");
@@ -76,10 +88,10 @@ public sealed class RegistryViewTests
             3 => ($"job/{unit}/target", machine),
             4 => ($"job/{unit}/job-state", machine),
             5 or 6 => ($"unit/{_hashes[file]}", RegistryJson.WriteUnit(new(_hashes[file], _texts[file]))),
-            7 => ($"machines/{machine}/object", RegistryJson.WriteMachine(Fleets.Machine(machine, "disk=hdd") with { IsNative = random.Chance(80), Instance = random.Of("one", "two") })),
+            7 => ($"machines/{machine}/object", RegistryJson.WriteMachine(AnyMachine(machine, random))),
             8 => ($"machines/{machine}/metadata/{random.Of("disk", "disk2")}", random.Of("", "ssd", "tape")),
             9 => ($"machines/{machine}/{random.Of("x-api", "x-gone")}", random.Of("true", "http://10.0.0.1:49153")),
-            10 => ($"states/{unit}/{machine}", RegistryJson.WriteState(new(unit, machine, new("loaded", random.Of("active", "failed"), "dead"), _hashes[file]))),
+            10 => ($"states/{unit}/{machine}", RegistryJson.WriteState(AnyState(unit, machine, _hashes[file], random))),
             11 => ($"x-assigned/{machine}", random.Of("{}", "[]")),
             _ => ("lease/engine-leader", machine),
         };

@@ -14,7 +14,7 @@ public sealed class EndpointProbesTests
         var cancel = TestContext.Current.CancellationToken;
         using var program = new TcpListener(IPAddress.Loopback, FreePorts.Next());
         string[] endpoints = [$"{program.LocalEndpoint}"];
-        var probes = new EndpointProbes(TimeProvider.System);
+        var probes = new EndpointProbes(patrol: null, TimeProvider.System);
 
         await UntilAsync(unreachable: endpoints, suspects: []);
         program.Start();
@@ -44,7 +44,7 @@ public sealed class EndpointProbesTests
         await first.ConnectAsync((IPEndPoint)program.LocalEndpoint, cancel);
         Assert.True(program.Server.Poll(Eventually.Timeout, SelectMode.SelectRead));
         string[] endpoints = [$"{program.LocalEndpoint}"];
-        var probes = new EndpointProbes(time);
+        var probes = new EndpointProbes(patrol: null, time);
 
         await time.PassUntilAsync(probes.UpdateAsync([.. endpoints, .. endpoints], [], cancel), TimeSpan.FromMilliseconds(50));
         Assert.Equal(endpoints, probes.Pending);

@@ -31,7 +31,8 @@ public sealed class MachineProxiesTests : IAsyncDisposable
 
         string options = hasAcme ? "--ingress --acme-url https://ca.invalid" : "--ingress";
         var expected = new IngressState(80, 443, hasAcme, IngressState.Starting) { Report = IngressReport.Empty, Options = options };
-        Assert.Equal(expected, proxies.IngressState);
+        var state = proxies.IngressState!;
+        Assert.Equal(expected with { Addresses = state.Addresses }, state);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -16,11 +17,15 @@ public sealed class RoutingTableTests
 
     private RegistrySnapshot Snapshot => new()
     {
-        Machines = RegistrySnapshot.Empty.Machines.Add("m1", new() { Id = "m1", Instance = "this boot", Ingress = _ingress }),
+        Machines = RegistrySnapshot.Empty.Machines.Add("m1", Machine),
         Jobs = RegistrySnapshot.Empty.Jobs.Add(_web.Name, _web),
         StatesByUnit = RegistrySnapshot.Empty.StatesByUnit
-            .Add(_web.Name, RegistrySnapshot.Sorted<PublishedState>().Add(_state.MachineId, _state)),
+            .Add(_web.Name, RegistrySnapshot.Sorted<PublishedState>().Add(_state.MachineId, Filtered)),
     };
+
+    private PublishedState Filtered => StaleStates.Filter(_state, _state.MachineId == "m1" ? Machine : null);
+
+    private MachineState Machine => new() { Id = "m1", Instance = "this boot", Ingress = _ingress };
 
     [Theory]
     [InlineData("this boot", Endpoint, 1)]

@@ -41,7 +41,7 @@ followCluster((change, isComplete) => {
 
 function listMeasuredMachines() {
   const ids = [...shownUnits().map(unit => unit.machine), ...shownMachines().map(machine => machine.id), machineOfOpenUnit()];
-  return ids.filter(id => ['up', 'drained'].includes(findMachine(id)?.state));
+  return ids.filter(id => ['up', 'drained', 'stalled'].includes(findMachine(id)?.state));
 }
 
 followUsage(listMeasuredMachines, () => {

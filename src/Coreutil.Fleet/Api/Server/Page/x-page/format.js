@@ -1,6 +1,6 @@
 // Words, numbers and colours that the tables and dialogs share.
 const tones = {
-  bad: ['failed', 'halted', 'lost', 'restored', 'unknown'],
+  bad: ['failed', 'halted', 'lost', 'restored', 'stalled', 'unknown'],
   busy: ['away', 'drained', 'inactive', 'pending', 'restarting', 'restoring', 'skipped', 'starting', 'stopping', 'unready'],
   good: ['done', 'running', 'standby', 'succeeded', 'up'],
 };

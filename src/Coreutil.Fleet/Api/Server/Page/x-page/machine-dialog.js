@@ -17,7 +17,7 @@ function drawDrain(view, machine) {
   const { plan } = view;
   const isDrained = Boolean(machine && plan?.drained.includes(view.id));
   const isHalted = isDrained && Boolean(findHalt(plan, view.id));
-  const canBegin = Boolean(plan) && !isDrained && machine?.state === 'up';
+  const canBegin = Boolean(plan) && !isDrained && ['up', 'stalled'].includes(machine?.state);
   const canContinue = isHalted && machine.state === 'drained';
   offer($('drain'), cluster.canWrite && (canBegin || canContinue));
   offer($('undrain'), cluster.canWrite && isDrained);
@@ -43,7 +43,7 @@ async function updatePlan(view) {
   try {
     const plan = await readPlan(view.id);
     const status = plan.drained.includes(view.id) ? await readStatus(view.id) : null;
-    const outages = ['up', 'drained'].includes(findMachine(view.id)?.state) ? await listOutages(view.id) : [];
+    const outages = ['up', 'drained', 'stalled'].includes(findMachine(view.id)?.state) ? await listOutages(view.id) : [];
     Object.assign(view, { plan, status, outages });
     if (view === opened) draw(view);
   } catch (failure) {

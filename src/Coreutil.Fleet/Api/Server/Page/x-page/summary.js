@@ -4,19 +4,21 @@ import { $, make, write, writeList } from './dom.js';
 import { number, toneOf } from './format.js';
 
 function drawCounts(counts) {
-  const [lost, away] = ['lost', 'away'].map(state => cluster.machines.filter(machine => machine.state === state).length);
+  const [lost, away, stalled] = ['lost', 'away', 'stalled']
+    .map(state => cluster.machines.filter(machine => machine.state === state).length);
   const tiles = [
-    ['Machines', 'up', cluster.machines.length - lost - away],
+    ['Machines', 'up', cluster.machines.length - lost - away - stalled],
     ['Machines', 'lost', lost],
     ['Machines', 'away', away],
-    ...['wanted', 'running', 'pending', 'restarting', 'unready', 'failed', 'lost', 'inactive']
+    ['Machines', 'stalled', stalled],
+    ...['wanted', 'running', 'pending', 'restarting', 'unready', 'failed', 'lost', 'inactive', 'unknown']
       .map(state => ['Units', state, counts[state]]),
   ];
   tiles.forEach(([subject, state, value], index) => {
     const tile = $('counts').children[index] ?? $('counts').appendChild(make('div'));
     if (!tile.firstChild) tile.append(make('dt', { textContent: `${subject} ${state}` }), make('dd'));
     write(tile.lastChild, number(value), value ? toneOf(state) : '');
-    tile.hidden = ['away', 'inactive'].includes(state) && value === 0;
+    tile.hidden = ['away', 'stalled', 'inactive', 'unknown'].includes(state) && value === 0;
   });
 }
 
