@@ -11,6 +11,8 @@ internal sealed class ReleasedData : IDisposable
 
     public static string Releases => Path.Combine(Published.Root, "tests", "releases");
 
+    public required string Release { get; init; }
+
     public string this[string name] => _directory[name];
 
     /// <summary>The releases from this one on.</summary>
@@ -22,7 +24,7 @@ internal sealed class ReleasedData : IDisposable
 
     public static async Task<ReleasedData> UnpackAsync(string release)
     {
-        var data = new ReleasedData();
+        var data = new ReleasedData { Release = release };
         await Published.ShellAsync($"tar --no-same-owner -xzf '{Releases}/{release}/data.tar.gz' -C '{data._directory.Path}'");
         return data;
     }

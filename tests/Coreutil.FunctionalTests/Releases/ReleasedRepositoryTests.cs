@@ -73,11 +73,29 @@ public sealed class ReleasedRepositoryTests
     {
         const string Visit = "curl -s --noproxy '*' -o /dev/null -w '%{http_code}' -H Host:private.test 127.0.0.1/status";
         await CompareAsync(data, "snapshots", host, "fleetctl data list --snapshots -o json", "unit", "snapshot", "made", "generation");
+        await CompareTagsAsync(data, host);
         await host.UntilAsync($"{Visit} -u 'visitor:open sesame' | grep 200");
         Assert.Equal("401", await host.ShellAsync(Visit));
         await host.UntilAsync("nft list table inet coreutil >/run/table && grep -w 8081 /run/table && grep -F 192.0.2.7 /run/table");
         await host.FailsAsync("fleetctl secret rm pager", "the alerts use the secret");
         await host.FailsAsync("fleetctl secret rm cluster", "the backup of the cluster uses the secret");
+    }
+
+    /// <summary>The snapshots of 0.5.0 have no tags, so its record lacks this answer.</summary>
+    private static async Task CompareTagsAsync(ReleasedData data, NspawnHost host)
+    {
+        if (data.Release == "0.5.0")
+        {
+            return;
+        }
+
+        var recorded = SnapshotsOf(File.ReadAllText(data["repository/answers/backups"]));
+        var today = SnapshotsOf(await host.ShellAsync("curl -fsS --unix-socket /run/fleet.sock localhost/fleet/v1/x-data/backups"));
+        Assert.NotEmpty(recorded);
+        Assert.All(recorded, one => ReleasedJson.AssertKept($"snapshot {one.Key}", one.Value, today.GetValueOrDefault(one.Key)));
+
+        static Dictionary<string, JsonNode?> SnapshotsOf(string json) =>
+            JsonNode.Parse(json)!.AsArray().SelectMany(report => report!["snapshots"]!.AsArray()).ToDictionary(one => $"{one!["id"]}");
     }
 
     /// <summary>Each recorded row must still be there. The other fields depend on the present, and so do further rows.</summary>
