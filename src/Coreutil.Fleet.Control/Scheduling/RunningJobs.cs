@@ -19,8 +19,12 @@ internal static class RunningJobs
     /// <param name="machineId">Selects one machine of a global unit.</param>
     public static bool IsRunning(ClusterState state, Job job, string? machineId)
     {
-        var unit = state.StateOf(job, machineId ?? job.TargetMachine)?.State;
-        bool isStarting = unit is { Activity: Activity.Activating or Activity.Queued, SubState: not "auto-restart" };
+        var published = state.StateOf(job, machineId ?? job.TargetMachine);
+        var unit = published?.State;
+
+        // A command that its machine cannot see may be running, unless the registry has its end.
+        bool isHidden = published is { Staleness: not null } && !job.HasRun;
+        bool isStarting = isHidden || unit is { Activity: Activity.Activating or Activity.Queued, SubState: not "auto-restart" };
         if (job.Requirements.IsOneTime)
         {
             return isStarting || IsOpen(state, job, job.OnlyRun);

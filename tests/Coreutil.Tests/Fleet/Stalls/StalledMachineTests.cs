@@ -51,6 +51,17 @@ public sealed class StalledMachineTests
     }
 
     [Fact]
+    public void A_command_that_its_machine_cannot_see_is_not_stopped_as_if_it_had_ended()
+    {
+        var dump = _cluster.Run("dump", "[Service]\nType=oneshot\nExecStart=/bin/dump\n");
+        _cluster.Publish(dump, "activating", "start");
+
+        _cluster.Stall("m1");
+
+        Assert.NotNull(RunningJobs.WhyBusy(_cluster.State, new(dump.Name)));
+    }
+
+    [Fact]
     public void A_stalled_disk_leaves_the_states_as_they_are()
     {
         _cluster.Serve("web", on: "m1", 80);
