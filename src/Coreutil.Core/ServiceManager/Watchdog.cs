@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Core.Linux;
 
@@ -13,10 +14,9 @@ public sealed class Watchdog : IAsyncDisposable
     /// The packaged units set this variable, and the program then turns the watchdog on. <c>WatchdogSec=</c> would also kill a program
     /// that feeds nothing, such as an earlier release or another etcd.
     /// </summary>
-    public const string LimitVariable = "COREUTIL_WATCHDOG_SEC";
+    private const string LimitVariable = "COREUTIL_WATCHDOG_SEC";
 
     private const int FeedsPerLimit = 8;
-    private static readonly string[] _variablesOfManager = ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"];
 
     private readonly string? _socket;
     private readonly TimeSpan _limit;
@@ -32,17 +32,20 @@ public sealed class Watchdog : IAsyncDisposable
         }
     }
 
+    /// <summary>No child may inherit these, because it would speak for this process.</summary>
+    public static ImmutableArray<string> Variables { get; } = ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", LimitVariable];
+
     /// <summary>Asked several times within the limit, and one "true" is enough. It must not block.</summary>
     public Func<bool> IsAlive { get; set; } = () => true;
 
     /// <summary>A slow disk is no reason for a restart, because the next process would wait for it too.</summary>
     internal Func<bool> WaitsForDisk { get; set; } = OwnThreads.AnyWaitsForDisk;
 
-    /// <summary>Call it before any child starts, because it also takes the manager's variables out of this process's environment.</summary>
+    /// <summary>Call it before any child starts, because it also takes the <see cref="Variables"/> out of this process's environment.</summary>
     /// <param name="variable">Reads the environment as it was at the start.</param>
     public static Watchdog Start(Func<string, string?> variable, TimeProvider time)
     {
-        foreach (string name in _variablesOfManager.Append(LimitVariable))
+        foreach (string name in Variables)
         {
             Environment.SetEnvironmentVariable(name, null);
         }

@@ -1,4 +1,5 @@
 using Coreutil.Cluster.Checks;
+using Coreutil.Core.ServiceManager;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
@@ -57,6 +58,17 @@ public sealed class HostProgramTests : IDisposable
 
         Assert.Equal("got rule\n", await new Nft().RunAsync("rule\n", isTrial: false, Cancel));
         Assert.Equal("--file -\n", Calls);
+    }
+
+    [Fact]
+    public async Task No_child_inherits_the_variables_of_the_watchdog()
+    {
+        Environment.SetEnvironmentVariable("WATCHDOG_USEC", "1000000");
+        Install("nft", "echo limit=$WATCHDOG_USEC");
+
+        await using var watchdog = Watchdog.Start(_ => null, _time);
+
+        Assert.Equal("limit=\n", await new Nft().RunAsync("", isTrial: false, Cancel));
     }
 
     [Fact]

@@ -142,7 +142,7 @@ internal static partial class NodeCommand
         ConfigDirectory = request.ConfigDirectory ?? "",
         IsWatching = true,
         MetricsFile = request.ConfdMetricsFile,
-        Environment = context.Environment,
+        Environment = context.Environment.RemoveRange(Watchdog.Variables),
     };
 
     private static string FormatLine(DateTimeOffset now, LogLevel level, string category, string message) =>
