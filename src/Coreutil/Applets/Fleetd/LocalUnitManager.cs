@@ -46,7 +46,8 @@ internal static class LocalUnitManager
     /// <param name="cancel">Cancels the attempt.</param>
     /// <exception cref="FleetStartException">The unit manager cannot be started or reached.</exception>
     public static async Task EnsureRunningAsync(
-        AppletContext context, FleetConfig config, IUnitManager manager, IPEndPoint store, ResourceLimit openFiles, CancellationToken cancel)
+        AppletContext context, FleetConfig config, IUnitManager manager, IPEndPoint store, ResourceLimit openFiles,
+        CancellationToken cancel)
     {
         try
         {

@@ -105,6 +105,7 @@ public sealed class FailedVisitTests
     [Fact]
     public void A_stray_failure_does_not_bring_back_a_flood_that_has_ended()
     {
+        Visit(10, "silence");
         Visit(10, () => [new("a", ArePages: false, 0, 5000, 0)]);
         Visit(60, "good");
 
@@ -116,6 +117,7 @@ public sealed class FailedVisitTests
     [Fact]
     public void Stray_failures_do_not_turn_a_single_burst_into_a_series()
     {
+        Visit(10, "silence");
         Visit(10, () => [new("a", ArePages: true, 50, 1, 0)]);
         Visit(120, "good");
 
