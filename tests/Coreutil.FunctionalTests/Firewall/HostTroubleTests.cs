@@ -92,9 +92,23 @@ public sealed class HostTroubleTests
     {
         string why = await host.UntilAsync("fleetctl why app | grep firewall");
         await host.ShellAsync("coreutil setup check | grep 'critical  *firewall .*ufw allow in on docker0'");
+        await AssertFinishedJobIsNotBlockedAsync(host);
         await host.ShellAsync(why.Split('\'')[1]);
         await host.UntilAsync("! coreutil setup check 2>&1 | grep ufw");
         Assert.Equal("served\n", await host.ShellAsync("docker exec app wget -q -O- db:5432"));
+    }
+
+    private static async Task AssertFinishedJobIsNotBlockedAsync(NspawnHost host)
+    {
+        const string Machine = "etcdctl get /_coreos.com/fleet/machines/$(cat /etc/machine-id)/object";
+        await host.ShellAsync("""
+            printf '%s\n' [Container] Image=localhost/box ContainerName=task 'Exec=sh -c "until [ -e /done ]; do sleep 0.2; done"' \
+              [Service] Type=oneshot [X-Fleet] Connect=db:5432 >/root/task.container
+            fleetctl start --no-block /root/task.container
+            """);
+        await host.UntilAsync($"{Machine} | grep task.service");
+        await host.ShellAsync("docker exec -d task touch /done");
+        await host.UntilAsync($"{Machine} | grep app.service | grep -v task.service");
     }
 
     private static Task<string> AssertApplicationsDieFirstAsync(NspawnHost host) => host.UntilAsync($$$"""
