@@ -1,4 +1,5 @@
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Wal;
 using Microsoft.Win32.SafeHandles;
@@ -79,7 +80,7 @@ internal sealed class DataDirectory : IDisposable
         {
             return File.OpenHandle(Path.Combine(path, "member", "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
-        catch (IOException failure) when (File.Exists(Path.Combine(path, "member", "lock")))
+        catch (IOException failure) when (failure.HResult == LibC.TryAgain)
         {
             throw new EtcdStartException($"{path} is in use by another process: stop it, or choose another --data-dir", failure);
         }

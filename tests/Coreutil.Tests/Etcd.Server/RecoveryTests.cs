@@ -37,6 +37,20 @@ public sealed partial class RecoveryTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 
+    // A link to itself stands for any other failure of the lock, such as a read-only disk.
+    [Fact]
+    public void Only_a_held_lock_is_blamed_on_another_process()
+    {
+        using var held = DataDirectory.Open(_member.Config);
+        Assert.Contains("another process", Refusal(), StringComparison.Ordinal);
+
+        File.Delete($"{_member.Data}/member/lock");
+        File.CreateSymbolicLink($"{_member.Data}/member/lock", "lock");
+        Assert.StartsWith("cannot use the data directory", Refusal(), StringComparison.Ordinal);
+
+        string Refusal() => Assert.Throws<EtcdStartException>(() => DataDirectory.Open(_member.Config)).Message;
+    }
+
     [Fact]
     public async Task A_forced_cluster_without_data_warns_that_it_is_empty()
     {
