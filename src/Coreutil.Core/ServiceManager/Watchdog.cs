@@ -41,7 +41,7 @@ public sealed class Watchdog : IAsyncDisposable
     /// <summary>A slow disk is no reason for a restart, because the next process would wait for it too.</summary>
     internal Func<bool> WaitsForDisk { get; set; } = OwnThreads.AnyWaitsForDisk;
 
-    /// <summary>Call it before any child starts, because it also takes the <see cref="Variables"/> out of this process's environment.</summary>
+    /// <summary>Call it before any child starts, because it takes the <see cref="Variables"/> out of the environment.</summary>
     /// <param name="variable">Reads the environment as it was at the start.</param>
     public static Watchdog Start(Func<string, string?> variable, TimeProvider time)
     {

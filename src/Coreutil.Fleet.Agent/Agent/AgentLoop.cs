@@ -505,7 +505,7 @@ public sealed class AgentLoop(
             await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
         }
 
-        string loaded = await files.PrepareAsync(load, cancel);
+        string loaded = files.Prepare(load);
         if (Filter is not null && LoadedText.PortOf(loaded) is not null)
         {
             // Another unit can start this one as soon as it is loaded.

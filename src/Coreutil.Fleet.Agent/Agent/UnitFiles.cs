@@ -91,9 +91,8 @@ public sealed class UnitFiles(
     }
 
     /// <summary>Returns the file of a load that was not postponed, as the unit manager gets it.</summary>
-    public Task<string> PrepareAsync(AgentTask.Load load, CancellationToken cancel)
+    public string Prepare(AgentTask.Load load)
     {
-        cancel.ThrowIfCancellationRequested();
         string text = _texts[load.Hash];
         var settings = SettingsOf(load.UnitName, text);
         if (settings.Container is not null && UnitText.ReadRequirements(load.UnitName, UnitText.Read(text)).IsSticky)
@@ -108,7 +107,7 @@ public sealed class UnitFiles(
             settings = settings with { ImageVolumes = nameless with { Life = VolumeLife.Discard } };
         }
 
-        return Task.FromResult(LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) }));
+        return LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) });
     }
 
     /// <summary>Removes what no unit needs any more. Downloads go in the background, so the next call throws that failure.</summary>

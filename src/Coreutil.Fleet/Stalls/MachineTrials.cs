@@ -73,8 +73,7 @@ internal sealed class MachineTrials(string directory, IUnitManager manager, Time
     /// <summary>The file is new each time, because a disk without free blocks or inodes still lets an old one be overwritten.</summary>
     private void WriteFile()
     {
-        string path = Path.Combine(directory, "trial");
-        using var file = new FileStream(path, FileMode.Create, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0, FileOptions.DeleteOnClose);
+        using var file = File.Create(Path.Combine(directory, "trial"), bufferSize: 0, FileOptions.DeleteOnClose);
         file.Write(new byte[4096]);
         file.Flush(flushToDisk: true);
     }
