@@ -23,6 +23,8 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     public RegistrySnapshot Snapshot => mirror.Snapshot;
 
+    public GateStore Gate => new(keys, paths);
+
     public (RegistrySnapshot Snapshot, RegistryChanges? Changes) TakeChanges() => mirror.TakeChanges();
 
     public bool IsLive => mirror.IsLive;

@@ -14,6 +14,8 @@ public interface IRegistry : IApplicationRegistry
 {
     RegistrySnapshot Snapshot { get; }
 
+    GateStore Gate { get; }
+
     /// <summary>
     /// Returns the snapshot, and what has changed since the last call, or null if that is not known. Only the engine calls it.
     /// </summary>

@@ -10,8 +10,9 @@ function describe({ subject, duration, cause, advice, needsBackup, lastBackup, s
 
 export async function listOutages(id) {
   try {
-    const [{ outages }] = await read(path`x-failover?machineID=${id}`);
-    return outages.length > 0 ? outages.map(describe) : ['Nothing goes down.'];
+    const [{ outages, warning }] = await read(path`x-failover?machineID=${id}`);
+    const lines = outages.length > 0 ? outages.map(describe) : ['Nothing goes down.'];
+    return warning ? [...lines, `Warning: ${warning}.`] : lines;
   } catch (failure) {
     return [`The forecast cannot be read: ${withNames(failure.message)}`];
   }
