@@ -1,3 +1,4 @@
+using Coreutil.FunctionalTests.Backups;
 using Coreutil.FunctionalTests.Faults;
 using Coreutil.FunctionalTests.Units;
 using static Coreutil.FunctionalTests.Failover.FailoverSite;
@@ -72,7 +73,7 @@ internal sealed class MatrixRun(FailoverSite site, Pager pager)
     private async Task<(int Victim, NspawnHost Witness)> ArrangeAsync(string[] roles)
     {
         // An earlier fault may have moved the web instance away.
-        await site.First.ShellAsync("fleetctl rebalance");
+        await site.First.TypeAsync("fleetctl rebalance");
         int victim = await site.FindAsync("async");
         int witness = await site.FindAsync("sync");
         foreach (string role in _movableRoles)

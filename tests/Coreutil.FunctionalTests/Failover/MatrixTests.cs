@@ -3,7 +3,7 @@ using static Coreutil.FunctionalTests.Failover.FailoverSite;
 
 namespace Coreutil.FunctionalTests.Failover;
 
-/// <summary>Each fault of a machine on each of its roles (docs/reference/failover.md). The tables go to out/matrix.</summary>
+/// <summary>Each fault of a machine on each of its roles (docs/reference/faults.md). The tables go to out/matrix.</summary>
 public sealed class MatrixTests
 {
     /// <summary>The roles that share a machine, and so a run.</summary>

@@ -1,3 +1,4 @@
+using Coreutil.FunctionalTests.Backups;
 using static Coreutil.FunctionalTests.Failover.FailoverSite;
 
 namespace Coreutil.FunctionalTests.Failover;
@@ -35,7 +36,7 @@ public sealed class SilentPrimaryTests
 
             await boot();
             await site.SettleAsync();
-            await site.First.ShellAsync("fleetctl rebalance");
+            await site.First.TypeAsync("fleetctl rebalance");
         }
 
         await site.AssertNoRowIsLostAsync();
