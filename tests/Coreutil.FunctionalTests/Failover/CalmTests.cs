@@ -19,8 +19,9 @@ public sealed class CalmTests
         string[] before = await ListRunsAsync(site);
         int address = await site.FindAsync("address");
 
+        // Each gets its own session, because the scheduler may give a whole session only one share (sched(7), "The autogroup feature").
         double begun = Now;
-        string busy = $"for _ in $(seq 20); do timeout {minutes}m sh -c 'while :; do :; done' & done; wait";
+        string busy = $"for _ in $(seq 20); do setsid --wait timeout {minutes}m sh -c 'while :; do :; done' & done; wait";
         await Published.ShellAsync(busy, TimeSpan.FromMinutes(minutes + 1));
         Report($"{site.ReadFailedVisits(begun).Length} visits have failed in {minutes} busy minutes");
 
