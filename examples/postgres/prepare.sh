@@ -19,6 +19,8 @@ protect_prefix() {
   if [[ ,$keys, != *,/patroni,* ]]; then
     setting=ETCD_PROTECTED_KEYS=${keys:+$keys,}/patroni
     grep -qsxF "$setting" /etc/default/etcd || printf '\n%s\n' "$setting" >>/etc/default/etcd
+    # Without this line in that file, the database refuses to start after a power cut.
+    sync /etc/default/etcd /etc/default
     coreutil setup >/dev/null
   fi
   echo "This member protects /patroni."

@@ -117,7 +117,14 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
                 etcdctl get /patroni/pg/pg/sync | grep '"sync_standby":"db'
             """;
         const string Wait = $"until ({IsWhole}) &>/tmp/seen; do [ $SECONDS -lt 180 ] || {{ cat /tmp/seen; exit 1; }}; sleep 1; done";
-        (await First.RunAsync(Wait, TimeSpan.FromMinutes(4))).Of("the wait for a whole site");
+        var outcome = await First.RunAsync(Wait, TimeSpan.FromMinutes(4));
+        if (outcome.ExitCode != 0)
+        {
+            var logs = await First.RunAsync("fleetctl logs --lines 15 --app pg 'db@*' 2>&1");
+            TestContext.Current.TestOutputHelper!.WriteLine(logs.Output);
+        }
+
+        outcome.Of("the wait for a whole site");
         await AwaitRowAsync();
     }
 
