@@ -13,6 +13,7 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
     private int _calls;
     private bool _isLoaded;
     private bool _hasNetworkChanged;
+    private string _lastLoadError = "none";
 
     public static async Task<Browser> StartAsync(string profile)
     {
@@ -183,7 +184,12 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
     {
         await using var stream = WebSocketStream.CreateReadableMessageStream(_socket);
         var message = (await JsonNode.ParseAsync(stream, cancellationToken: cancel))!;
-        Assert.False((string?)message["method"] == "Runtime.exceptionThrown" || message["error"] is not null, $"{awaited}: {message}");
+        _lastLoadError = (string?)message["params"]?["errorText"] ?? _lastLoadError;
+
+        // A page whose script was aborted by a change of the network throws, and OpenAsync then loads it again.
+        bool isLoadedAgain = _hasNetworkChanged && !_isLoaded;
+        bool hasThrown = (string?)message["method"] == "Runtime.exceptionThrown" && !isLoadedAgain;
+        Assert.False(hasThrown || message["error"] is not null, $"{awaited}: {message}\nthe last failed request: {_lastLoadError}");
         _isLoaded |= (string?)message["method"] == "Page.loadEventFired";
         _hasNetworkChanged |= (string?)message["params"]?["errorText"] == "net::ERR_NETWORK_CHANGED";
         return message;
