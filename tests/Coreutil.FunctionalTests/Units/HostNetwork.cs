@@ -117,8 +117,9 @@ internal sealed class HostNetwork : IAsyncDisposable
     private static string AddressBeside(string gateway, int host) =>
         string.Create(CultureInfo.InvariantCulture, $"{gateway[..gateway.LastIndexOf('.')]}.{host}");
 
+    /// <summary>A bridge otherwise takes the MAC address of a port, so the loss of that host would hide the gateway for a while.</summary>
     private string AddBridge(string bridge, string address) => $"""
-        ip -n {Name} link add {bridge} type bridge
+        ip -n {Name} link add {bridge} address 02:00:00:00:00:01 type bridge
         ip -n {Name} addr add {address}/{Prefix} dev {bridge}
         ip -n {Name} link set {bridge} up
         """;
