@@ -120,7 +120,9 @@ public sealed class FleetServer : IAsyncDisposable
         _changes = new(registry, keys, paths, time, log) { OnlyLogs = worker is not null };
         if (worker is null)
         {
-            _memberLoops.Add(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel));
+            // A resolver that is down makes this loop slow, but is no fault of this machine.
+            var part = WatchedPart.Chore(hosts.Progress, "looks for its member of etcd");
+            AddLoop(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel), part);
         }
 
         if (roster is not null)
@@ -138,7 +140,9 @@ public sealed class FleetServer : IAsyncDisposable
         if (config.EtcdPeers)
         {
             var fallback = new PeerFallback(_http, spares => log.SparesChanged(spares.IsEmpty ? "none" : string.Join(", ", spares)));
-            _memberLoops.Add(cancel => fallback.RunAsync(config.AgentTtl / 2, time, cancel));
+            var progress = new LoopProgress();
+            var part = WatchedPart.Chore(progress, "looks for other members of etcd");
+            AddLoop(cancel => fallback.RunAsync(config.AgentTtl / 2, () => progress.BeginPass(), time, cancel), part);
         }
 
         var secrets = new StoredSecrets(secretKeys, registry);
@@ -148,6 +152,7 @@ public sealed class FleetServer : IAsyncDisposable
         AddLoop(cancel => _stalls.RunAsync(_member.Presence.OnChanged, cancel), _member.ListParts());
         Watch(
             WatchedPart.Chore(_files.Progress, "copies and removes uploads"),
+            WatchedPart.Chore(_files.Space.Progress, "makes room on the disk"),
             WatchedPart.Loop(_events.Progress, "records events"),
             WatchedPart.Loop(_hosts.Progress, "records the hosts"),
             WatchedPart.Loop(_changes.Progress, "records who changed what"));

@@ -15,13 +15,15 @@ public sealed class PeerFallback(EtcdHttpClient http, Action<ImmutableArray<Uri>
     private ImmutableArray<Uri> _spares = [];
     private string? _ownId;
 
-    public async Task RunAsync(TimeSpan period, TimeProvider time, CancellationToken cancel)
+    /// <param name="beginPass">Its result is disposed at the end of each pass.</param>
+    public async Task RunAsync(TimeSpan period, Func<IDisposable?> beginPass, TimeProvider time, CancellationToken cancel)
     {
         using var own = http.WithEndpoints(http.Endpoints);
         for (; ; )
         {
             try
             {
+                using var pass = beginPass();
                 await ReturnIfHealthyAsync(own, cancel);
                 await UpdateSparesAsync(own, cancel);
             }

@@ -39,6 +39,8 @@ public sealed class AgentLoop(
 
     public LoopProgress Progress { get; } = new();
 
+    public LoopProgress FenceProgress { get; } = new();
+
     public TimeSpan? Fence => settings.Fence;
 
     /// <summary>True if the cluster may have given this machine's units to other machines.</summary>
@@ -88,6 +90,7 @@ public sealed class AgentLoop(
         {
             if (IsCutOff)
             {
+                using var pass = FenceProgress.BeginPass();
                 await FenceAsync(cancel);
             }
             else

@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Machines;
+
 namespace Coreutil.Fleet.Fetching;
 
 /// <summary>The kinds of spare files, in the order in which they give way. A download and a tree can be made again from an upload.</summary>
@@ -26,6 +28,8 @@ public sealed class DiskSpace
     internal static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
     private readonly List<(string Directory, Func<CancellationToken, Task<SpareFile[]>> List)> _owners = [];
+
+    public LoopProgress Progress { get; } = new();
 
     internal Func<string, DiskSize> Measure { get; init; } = directory =>
     {
@@ -67,6 +71,7 @@ public sealed class DiskSpace
         while (true)
         {
             await Task.Delay(Interval, time, cancel);
+            using var pass = Progress.BeginPass();
             foreach (var (directory, _) in _owners)
             {
                 await FreeAsync(directory, wanted: Reserve, atLeast: 0, cancel);

@@ -24,6 +24,8 @@ public sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys
     /// <summary>A host may become a member, and etcd may lose its data, while fleetd runs.</summary>
     private static readonly TimeSpan _patrol = TimeSpan.FromHours(1);
 
+    public LoopProgress Progress { get; } = new();
+
     /// <summary>Returns the machine ID for each member ID.</summary>
     public async Task<Dictionary<string, string>> ReadAsync(CancellationToken cancel)
     {
@@ -40,6 +42,7 @@ public sealed class MemberHosts(EtcdHttpClient http, IKeysApi keys, RegistryKeys
             var pause = _patrol;
             try
             {
+                using var pass = Progress.BeginPass();
                 await RecordAsync(readMachine(), cancel);
             }
             catch (Exception failure) when (ExpectedFailure.Is(failure) || failure is JsonException or SocketException)

@@ -124,7 +124,8 @@ public sealed partial class OperationJson : JsonSerializerContext
         var vitals = TryRead(text, Default.MachineVitals);
         bool isWhole = vitals is not null && !vitals.FullDisks.Contains(null) && !vitals.FailingFiles.Contains(null)
             && !vitals.FailedVisits.Contains(null) && !vitals.BlockedConnections.Contains(null)
-            && !vitals.Stalls.Contains(null) && !vitals.DownLinks.Contains(null) && !vitals.RestartedDaemons.Contains(null);
+            && !vitals.Stalls.Contains(null) && !vitals.DownLinks.Contains(null) && !vitals.RestartedDaemons.Contains(null)
+            && !vitals.UnreachableEndpoints.Contains(null);
         return isWhole ? vitals! : Records.MachineVitals.None;
     }
 

@@ -35,6 +35,7 @@ internal sealed record WatchedPart(LoopProgress Progress, TimeSpan Limit, Func<s
     public static WatchedPart VitalLoop(LoopProgress progress, string work) => Loop(progress, work) with { IsWorthRestart = () => true };
 
     /// <summary>A loop for slow work in the background.</summary>
+    [return: NotNullIfNotNull(nameof(progress))]
     public static WatchedPart? Chore(LoopProgress? progress, string work) => Create(progress, _choreLimit, work);
 
     [return: NotNullIfNotNull(nameof(progress))]

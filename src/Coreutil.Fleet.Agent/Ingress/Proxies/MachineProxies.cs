@@ -44,7 +44,11 @@ public sealed class MachineProxies
 
     public LoopProgress IngressProgress => _ingress.Progress;
 
+    public LoopProgress IngressCheckProgress => _ingress.CheckProgress;
+
     public LoopProgress ConnectProgress => _connect.Progress;
+
+    public LoopProgress ConnectCheckProgress => _connect.CheckProgress;
 
     public IngressState? IngressState => _config.IsEnabled
         ? new(_config.Ports.Http, _config.Ports.Https, _config.AcmeDirectory is not null, _ingress.Error)

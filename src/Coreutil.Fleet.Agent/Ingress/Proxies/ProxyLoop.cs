@@ -24,6 +24,8 @@ internal abstract partial class ProxyLoop(ProxyProcess process, RoutingView view
 
     public LoopProgress Progress { get; } = new();
 
+    public LoopProgress CheckProgress => checks.Progress;
+
     /// <inheritdoc cref="MachineVitals.UnreachableEndpoints"/>
     public Func<string[]> ListUnreachableServices { get; init; } = () => [];
 

@@ -41,7 +41,8 @@ public sealed class PeerFallbackTests : IAsyncLifetime
             CertFile = Files.Tls.CertificateFile,
             KeyFile = Files.Tls.KeyFile,
         });
-        _following = new PeerFallback(_http, _changes.Enqueue).RunAsync(TimeSpan.FromMilliseconds(200), TimeProvider.System, _stop.Token);
+        var fallback = new PeerFallback(_http, _changes.Enqueue);
+        _following = fallback.RunAsync(TimeSpan.FromMilliseconds(200), () => null, TimeProvider.System, _stop.Token);
         await Eventually.IsTrueAsync(() => !_changes.IsEmpty, "no other member is found");
     }
 

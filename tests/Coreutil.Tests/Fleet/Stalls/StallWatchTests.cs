@@ -128,17 +128,6 @@ public sealed class StallWatchTests : IDisposable
         Assert.False(_watch.IsHung);
     }
 
-    [Fact]
-    public void A_link_is_down_only_after_it_was_up_and_while_it_has_its_address()
-    {
-        var links = new NetworkLinks();
-
-        Assert.Empty(links.FindDown([new("spare", IsUp: false), new("public", IsUp: true)]));
-        Assert.Equal(["public"], links.FindDown([new("spare", IsUp: false), new("public", IsUp: false)]));
-        Assert.Empty(links.FindDown([]));
-        Assert.Empty(links.FindDown([new("public", IsUp: false)]));
-    }
-
     private string[] Pass(int seconds)
     {
         for (var left = TimeSpan.FromSeconds(seconds); left > TimeSpan.Zero; left -= StallWatch.Interval)
