@@ -64,5 +64,6 @@ public static class AuthorizedKeys
         bool lacksNewline = content is [.., not (byte)'\n'];
         file.Write(Encoding.UTF8.GetBytes(lacksNewline ? "\n" + added : added));
         file.Flush(flushToDisk: true);
+        Durable.SyncNames(Path.GetDirectoryName(path)!);
     }
 }

@@ -26,6 +26,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
 
     private static readonly ImmutableArray<string> _unitDirectories = ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
+    private readonly PendingSyncs _unsynced = new();
     private bool _hasFailed;
 
     private bool IsUnitd => files.IsThisMachine && manager[0] != "systemctl";
@@ -143,12 +144,17 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
         if (FindUser(user.Name) is null)
         {
             await AddUserAsync([.. image, "--password", "*", .. user.Options, user.Name], cancel);
+
+            // useradd does not wait for the files that it copies into the home directory, and no later run would copy them again.
+            _unsynced.AddFileSystemOf(files.Resolve("/etc"));
+            _unsynced.AddFileSystemOf(files.Resolve(FindUser(user.Name)?.Home ?? "/home"));
         }
 
         if (user.PasswordHash.Length > 0)
         {
             // Pass the hash on stdin, because every user can read command lines.
             await RunAsync("chpasswd", [.. image, "--encrypted"], $"{user.Name}:{user.PasswordHash}\n", cancel);
+            _unsynced.AddDirectory(files.Resolve("/etc"));
         }
 
         if (user.AuthorizedKeys.Length > 0)
@@ -197,7 +203,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     private Task Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, (uint? User, uint? Group)? owner = null)
     {
         using var directory = HeldPath.OpenDirectory(files.Resolve(Path.GetDirectoryName("/" + path.TrimStart('/'))!), Enterable);
-        AtomicFile.Write($"{directory.Path}/{Path.GetFileName(path)}", content, mode, prepare: handle =>
+        AtomicFile.Write($"{directory.Path}/{Path.GetFileName(path)}", content, mode, Durability.OldOrNew, prepare: handle =>
         {
             if (owner is { } named)
             {
@@ -205,6 +211,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
                 file.SetOwner(named.User, named.Group);
             }
         });
+        _unsynced.AddDirectory(directory.Target);
         return Task.CompletedTask;
     }
 
@@ -244,6 +251,8 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
                 : RunAsync("systemctl", ["--root=" + files.Resolve("/"), .. enable], "", cancel));
         }
 
+        // A unit may rely on the files, and its start may take for ever.
+        Sync(present);
         if (!files.IsThisMachine)
         {
             return;
@@ -262,6 +271,29 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
         foreach (var unit in present.Where(unit => unit.Command.Length > 0 && !unit.IsNetwork))
         {
             await TryAsync($"{unit.Command} {unit.Name}", () => RunAsync(manager[0], [.. manager[1..], unit.Command, unit.Name], "", cancel));
+        }
+    }
+
+    /// <summary>Only a failure gets a line, because scripts read the steps.</summary>
+    private void Sync(ConfigUnit[] units)
+    {
+        try
+        {
+            // The links of masked and enabled units are in this directory and in those below it.
+            string links = files.Resolve(_unitDirectories[0]);
+            if (units.Length > 0 && Directory.Exists(links))
+            {
+                _unsynced.AddDirectory(links);
+                Array.ForEach(Directory.GetDirectories(links, "*.wants"), _unsynced.AddDirectory);
+                Array.ForEach(Directory.GetDirectories(links, "*.requires"), _unsynced.AddDirectory);
+            }
+
+            _unsynced.Sync();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            _hasFailed = true;
+            log($"sync: {failure.Message}");
         }
     }
 

@@ -1,7 +1,4 @@
-using System.Runtime.InteropServices;
 using Coreutil.Core.Files;
-using Coreutil.Core.Linux;
-using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Cluster;
 
@@ -17,17 +14,18 @@ internal static class PrivateFiles
             .Select(path => Path.GetRelativePath(directory, path)).Order(StringComparer.Ordinal)]
         : [];
 
-    public static void CopyFile(string source, string target)
+    public static void CopyFile(string source, string target, Durability durability = Durability.New)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(target)!, DirectoryMode);
-        AtomicFile.Write(target, File.ReadAllBytes(source));
+        AtomicFile.Write(target, File.ReadAllBytes(source), durability: durability);
     }
 
+    /// <summary>The caller syncs the names afterwards.</summary>
     public static void CopyAll(string source, string target)
     {
         foreach (string name in List(source))
         {
-            CopyFile(Path.Combine(source, name), Path.Combine(target, name));
+            CopyFile(Path.Combine(source, name), Path.Combine(target, name), Durability.OldOrNew);
         }
     }
 
@@ -37,22 +35,12 @@ internal static class PrivateFiles
         Array.ForEach(Directory.GetFiles(directory), file => File.SetUnixFileMode(file, FileMode));
         Array.ForEach(Directory.GetDirectories(directory), Seal);
         File.SetUnixFileMode(directory, DirectoryMode);
-        SyncNames(directory);
+        Durable.SyncNames(directory);
     }
 
     public static void Move(string directory, string target)
     {
         Directory.Move(directory, target);
-        SyncNames(Path.GetDirectoryName(target)!);
-    }
-
-    public static void SyncNames(string directory)
-    {
-        int descriptor = LibC.Open(directory, LibC.OpenRead | LibC.OpenCloseOnExec, 0);
-        using var handle = descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
-        if (handle is null || LibC.SyncAll(handle) != 0)
-        {
-            throw new IOException($"cannot write {directory} to the disk: {Marshal.GetLastPInvokeErrorMessage()}");
-        }
+        Durable.SyncNames(Path.GetDirectoryName(target)!);
     }
 }

@@ -159,7 +159,6 @@ internal sealed class FleetMember
         };
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
         var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);
-        var runs = new UnitRuns(Registry, ground.Manager, Units, open, _id, _time, _log);
         var repairs = new UnitRepairs(_time);
         var retries = new UnitRetries(ground.Manager, Units, _time, _log);
         var secrets = ground.Members ?? new StoredSecrets(ground.SecretKeys, Registry);
@@ -204,12 +203,15 @@ internal sealed class FleetMember
                 OomScore = OomScore.Raised,
             },
         };
-        _dataKeeper = CreateDataKeeper(ground, secretsDirectory, cache.ReadSecret);
+        var worker = CreateDataWorker(ground, secretsDirectory, cache.ReadSecret);
+        var runs = new UnitRuns(Registry, ground.Manager, Units, open, worker, _id, _time, _log);
+        _dataKeeper = worker is null ? null : CreateDataKeeper(worker, hasProcesses: ground.Engine is not null);
         _previews = ground.Engine is null ? null : CreatePreviewData(ground.Engine, ground.Keys, paths);
         var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time)
         {
             Data = _dataKeeper,
             Previews = _previews,
+            Guards = _dataKeeper?.Guard.Starts is { } starts ? new(starts, ground.Manager, Units) : null,
             OnStickyContainer = names =>
             {
                 data.Add(names);
@@ -296,6 +298,8 @@ internal sealed class FleetMember
     public Task Registered => _registered.Task;
 
     private string LocalId => _config.LocalId ?? _id;
+
+    private string DataDirectory => Path.GetFullPath(Path.Combine(_config.StateDirectory, "data"));
 
     /// <summary>Follows the store. It continues while the machine leaves the cluster.</summary>
     public Task WatchAsync(CancellationToken cancel) => Task.WhenAll(Mirror.RunAsync(cancel), Watch.RunAsync(cancel));
@@ -395,33 +399,48 @@ internal sealed class FleetMember
 
     private bool IsExcused(string unit) => _dataKeeper?.IsExcused(unit) == true;
 
-    private DataKeeper? CreateDataKeeper(MemberGround ground, string secretsDirectory, Func<string, CancellationToken, Task<byte[]?>> read)
+    private IDataWorker? CreateDataWorker(MemberGround ground, string secretsDirectory, Func<string, CancellationToken, Task<byte[]?>> read)
     {
-        string directory = Path.GetFullPath(Path.Combine(_config.StateDirectory, "data"));
-        var worker = ground.DataWorker;
-        if (ground.Engine is { } engine)
+        if (ground.Engine is not { } engine)
         {
-            worker = new WorkerUnits(ground.Manager, Path.Combine(secretsDirectory, "_data"), directory, _time)
-            {
-                ReadSecret = read,
-                FindGroup = new FreezerGroups(new(ground.Manager, Units, ground.Containers)).FindAsync,
-                UseEngine = engine.Use,
-                ImageVolumes = Images?.Volumes,
-            };
+            return ground.DataWorker;
         }
 
-        return worker is null
-            ? null
-            : new(worker, new(directory), ListLoaded, _time) { Guard = new(worker, directory), Found = new(worker, directory) };
+        return new WorkerUnits(ground.Manager, Path.Combine(secretsDirectory, "_data"), DataDirectory, _time)
+        {
+            ReadSecret = read,
+            FindGroup = new FreezerGroups(new(ground.Manager, Units, ground.Containers)).FindAsync,
+            UseEngine = engine.Use,
+            ImageVolumes = Images?.Volumes,
+        };
+    }
+
+    private DataKeeper CreateDataKeeper(IDataWorker worker, bool hasProcesses)
+    {
+        var guard = new VanishGuard(worker, DataDirectory)
+        {
+            Starts = hasProcesses ? new(Path.Combine(DataDirectory, "guards"), Environment.ProcessPath ?? "coreutil") : null,
+            IsStoppedByUser = IsStoppedByUser,
+            IsShared = copy => ListPlaces().Any(other => other.Unit != copy.Unit && other.Uses(DataPlace.Parse(copy.Data))),
+        };
+        return new(worker, new(DataDirectory), ListLoaded, _time) { Guard = guard, Found = new(worker, DataDirectory) };
+
+        // The service of a timer is never wanted as launched, and its ends are no stops.
+        bool IsStoppedByUser(string name) => Watch.Orders is Orders.Assigned(var orders)
+            && !orders.Units.Any(unit => unit.Name == name && unit.TargetState == TargetState.Launched)
+            && Units.TriggersOf(name.Equals).Length == 0;
 
         IEnumerable<(string, IEnumerable<NamedData>)> ListLoaded() =>
             Units.Current.Select(unit => (unit.Key, unit.Value.Data.AsEnumerable()));
     }
 
+    private IEnumerable<UnitPlaces> ListPlaces() =>
+        Units.Current.Select(unit => UnitPlaces.Of(unit.Key, unit.Value.Text ?? "", imageVolumes: []));
+
     private PreviewData CreatePreviewData(MachineEngine engine, IKeysApi keys, RegistryKeys paths) =>
         new(new(engine.Use, LocalId, _time), Path.Combine(_config.StateDirectory, "previews"), keys, paths, _id, _time, _log)
         {
-            ListLoaded = () => Units.Current.Select(unit => UnitPlaces.Of(unit.Key, unit.Value.Text ?? "", imageVolumes: [])),
+            ListLoaded = ListPlaces,
             OnDeleted = place =>
             {
                 _dataKeeper?.Guard.Forget(place.Key);

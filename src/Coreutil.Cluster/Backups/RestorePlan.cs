@@ -88,7 +88,7 @@ public sealed record RestorePlan(string? Backup, string? KeptStore, string? Kept
     {
         AtomicFile.Write(PathIn(root), JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.RestorePlan));
         PrivateFiles.Seal(StagedIn(root));
-        PrivateFiles.SyncNames(root);
+        Durable.SyncNames(root);
     }
 
     private static string PathIn(string root) => Path.Combine(StagedIn(root), "plan.json");

@@ -156,6 +156,7 @@ internal sealed class RestoreSteps(
         if (File.Exists(known))
         {
             File.Delete(known);
+            Durable.SyncNames(machine.Fleet.StateDirectory);
         }
 
         string keys = machine.Files.Location;

@@ -73,14 +73,14 @@ internal sealed record StoreFiles(string DataDirectory, string WalDirectory)
         {
             string unfinished = Directory.CreateDirectory($"{copy}.tmp", PrivateFiles.DirectoryMode).FullName;
             PrivateFiles.CopyAll(WalDirectory, unfinished);
-            PrivateFiles.SyncNames(unfinished);
+            Durable.SyncNames(unfinished);
             PrivateFiles.Move(unfinished, copy);
         }
 
         Directory.CreateDirectory(WalDirectory, PrivateFiles.DirectoryMode);
         Array.ForEach(Directory.GetFiles(WalDirectory, "*.wal"), File.Delete);
         PrivateFiles.CopyAll(Path.Combine(StagedMember, "wal"), WalDirectory);
-        PrivateFiles.SyncNames(WalDirectory);
+        Durable.SyncNames(WalDirectory);
         using var log = HeldPath.Open(WalDirectory);
         log.SetOwnerOfAll(owner.User, owner.Group);
     }

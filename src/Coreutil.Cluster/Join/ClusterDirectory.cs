@@ -227,7 +227,7 @@ public sealed class ClusterDirectory(string dataDirectory)
         Protection = reply.Inviter?.Protection ?? Protection.None;
         Write(TokenName, HashOf(token));
         Stage = reply.InitialCluster.Length > 0 ? Stage.Admitted : Stage.Settled;
-        File.Delete(PathOf(CandidateName));
+        Delete(CandidateName);
     }
 
     /// <summary>
@@ -261,7 +261,7 @@ public sealed class ClusterDirectory(string dataDirectory)
     public void Leave()
     {
         Stage = Stage.Left;
-        File.Delete(PathOf(TokenName));
+        Delete(TokenName);
     }
 
     /// <summary>Records that this machine has begun the cluster. It then counts as one that has joined.</summary>
@@ -279,11 +279,20 @@ public sealed class ClusterDirectory(string dataDirectory)
     {
         if (text is null)
         {
-            File.Delete(PathOf(name));
+            Delete(name);
             return;
         }
 
         Write(name, text);
+    }
+
+    private void Delete(string name)
+    {
+        if (File.Exists(PathOf(name)))
+        {
+            File.Delete(PathOf(name));
+            Durable.SyncNames(Location);
+        }
     }
 
     private void Write(string name, string text)

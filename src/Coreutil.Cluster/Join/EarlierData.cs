@@ -1,3 +1,5 @@
+using Coreutil.Core.Files;
+
 namespace Coreutil.Cluster.Join;
 
 /// <summary>What a machine has of an earlier cluster.</summary>
@@ -16,7 +18,7 @@ internal static class EarlierData
         }
 
         string aside = AsideNames(directory).First(path => !Path.Exists(path));
-        Directory.Move(directory, aside);
+        PrivateFiles.Move(directory, aside);
         return aside;
     }
 
@@ -32,6 +34,7 @@ internal static class EarlierData
         foreach (string record in _fleetRecords.Select(name => Path.Combine(stateDirectory, name)).Where(File.Exists))
         {
             File.Delete(record);
+            Durable.SyncNames(stateDirectory);
         }
     }
 }

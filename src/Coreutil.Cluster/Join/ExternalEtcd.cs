@@ -51,6 +51,7 @@ public sealed record ExternalEtcd(
         Write(UserName, etcd.User);
         Write(PasswordName, etcd.Password);
         Write(UrlsName, etcd.Urls);
+        Durable.SyncNames(directory);
 
         void Write(string name, string? text)
         {
@@ -60,7 +61,7 @@ public sealed record ExternalEtcd(
                 return;
             }
 
-            AtomicFile.Write(Path.Combine(directory, name), Encoding.UTF8.GetBytes(text));
+            AtomicFile.Write(Path.Combine(directory, name), Encoding.UTF8.GetBytes(text), durability: Durability.OldOrNew);
         }
     }
 

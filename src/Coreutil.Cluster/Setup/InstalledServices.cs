@@ -3,6 +3,7 @@ using System.Net;
 using Coreutil.CloudInit;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.Files;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
@@ -33,6 +34,9 @@ internal static class InstalledServices
     public static string ConfdDropIn => $"/etc/systemd/system/{Confd}.d/{DropIn}";
 
     public static ClusterMember MemberAt(IPAddress address, string machineId) => new() { Name = machineId, Address = address, RootSocket = StoreSocket };
+
+    /// <summary>Waits for the disk, because systemctl does not, and neither does the deletion of a file.</summary>
+    public static void Sync() => Durable.SyncFileSystemsOf(["/etc", ClusterDirectory]);
 
     /// <summary>Returns the units with the settings of the member. Each unit is enabled and restarted.</summary>
     /// <param name="member">This machine.</param>

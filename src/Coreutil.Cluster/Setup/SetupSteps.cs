@@ -117,6 +117,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             changed.Add("the private ports");
         }
 
+        InstalledServices.Sync();
         return new(member.Address, startsConfd) { IsWorker = _cluster.IsWorker, HasMember = HasMember, Changes = [.. changed] };
     }
 

@@ -49,6 +49,7 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
         run.BeginPass();
         var failures = ImmutableArray.CreateBuilder<ResourceFailure>();
         var replaced = new List<ResourceFile>();
+        var unsynced = new List<ResourceFile>();
         var skipped = ImmutableArray.CreateBuilder<ResourceFile>();
         bool hasPending = false;
         var byCommand = resources.GroupBy(resource => resource.ReloadCommand).ToDictionary(sharing => sharing.Key, sharing => sharing.ToArray());
@@ -73,6 +74,7 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
             }
         }
 
+        failures.AddRange(SyncNames(unsynced));
         status.Save();
         return new BatchResult(failures.ToImmutable(), hasPending) { Skipped = skipped.ToImmutable() };
 
@@ -89,8 +91,34 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
             if (outcome == RunOutcome.Replaced)
             {
                 replaced.Add(resource);
+                unsynced.Add(resource);
             }
         }
+    }
+
+    /// <summary>Puts the renames on the disk, once for each directory. A power cut would otherwise bring the old files back.</summary>
+    private List<ResourceFailure> SyncNames(List<ResourceFile> replaced)
+    {
+        List<ResourceFailure> failures = [];
+        foreach (var neighbours in replaced.GroupBy(ResourceRun.DirectoryOf))
+        {
+            try
+            {
+                Durable.SyncNames(neighbours.Key);
+            }
+            catch (IOException) when (!Directory.Exists(neighbours.Key))
+            {
+                // A reload command has moved the directory away.
+            }
+            catch (IOException failure)
+            {
+                log.Failed(failure.Message);
+                failures.AddRange(neighbours.Select(resource => new ResourceFailure(resource, failure.Message, MayPass: false)));
+            }
+        }
+
+        failures.ForEach(failure => status.Ran(failure.Resource, RunOutcome.Replaced, failure.Message));
+        return failures;
     }
 
     /// <summary>Runs the reload command if files were replaced, or if an earlier batch left it due.</summary>

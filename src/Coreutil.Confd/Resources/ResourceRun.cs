@@ -85,6 +85,14 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         return isReplaced ? RunOutcome.Replaced : Unchanged(resource, isDryRun: false);
     }
 
+    /// <summary>Returns the directory in which a run has renamed the file.</summary>
+    public static string DirectoryOf(ResourceFile resource)
+    {
+        string destination = Path.GetFullPath(resource.Destination);
+        bool isLink = resource.FollowsLinks && File.Exists(destination);
+        return Path.GetDirectoryName(isLink ? TargetOf(destination) : destination)!;
+    }
+
     /// <summary>Runs a reload command and returns its failure, or null.</summary>
     public Task<string?> ReloadAsync(string command, TimeSpan? timeout, CancellationToken cancel) =>
         ExecuteAsync(command, timeout ?? settings.ReloadTimeout, cancel);

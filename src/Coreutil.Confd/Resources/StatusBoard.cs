@@ -61,7 +61,7 @@ internal sealed class StatusBoard(string backend, string? file, ILogger log, Tim
             // Several batches may end at the same time, and all of them use the same temporary file. Write one after the other, each with the current results.
             lock (_writing)
             {
-                AtomicFile.WriteAllText(file, Encoding.UTF8.GetString(Json()));
+                AtomicFile.WriteAllText(file, Encoding.UTF8.GetString(Json()), Durability.OldOrNew);
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -25,7 +25,6 @@ internal static partial class RemovalRecord
         try
         {
             AtomicFile.Write(PathOf(config), []);
-            WalDirectory.SyncDirectory(Path.GetDirectoryName(PathOf(config))!);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -218,6 +218,7 @@ public sealed class AgentLoop(
 
         bool isNew = !ReferenceEquals(Interlocked.Exchange(ref _orders, orders), orders);
         await _failures.TryAsync(new("record the stops"), () => userStops.Notice(orders));
+        await _failures.TryAsync(new("follow the guards for data"), () => files.Guards?.Follow(orders));
         var planned = AgentTasks.Plan(orders.Units, units.Current);
         var possible = await files.PostponeAsync(planned, orders, _failures, Wake, cancel);
         AgentTask[] tasks = [.. possible.Where(task => !busy.ContainsKey(task.UnitName))];
@@ -230,6 +231,7 @@ public sealed class AgentLoop(
         var skipped = new HashSet<string>(stopping, StringComparer.Ordinal);
         await RunAllAsync(tasks.OfType<AgentTask.Load>(), skipped, cancel);
         var loaded = tasks.OfType<AgentTask.Load>().Select(load => load.UnitName).Except(skipped).ToHashSet();
+        await RunAllAsync(files.Guards?.Plan(loaded) ?? [], [.. skipped], cancel);
         await RunAllAsync(userStops.PlanBars(orders, loaded), skipped, cancel);
         await ReloadIfDueAsync(cancel);
         await RetryTriggersAsync(loaded);
@@ -401,7 +403,7 @@ public sealed class AgentLoop(
 
             lock (_lock)
             {
-                _isReloadDue |= task is AgentTask.Load or AgentTask.Bar;
+                _isReloadDue |= task is AgentTask.Load or AgentTask.Bar or AgentTask.Guard;
                 if (!isDone)
                 {
                     skipped.Add(task.UnitName);
@@ -464,6 +466,9 @@ public sealed class AgentLoop(
                 return true;
             case AgentTask.Bar bar:
                 await userStops.SetBarAsync(bar, cancel);
+                return true;
+            case AgentTask.Guard:
+                await files.Guards!.AddAsync(name, cancel);
                 return true;
             case AgentTask.Retry:
                 return IsLaunchWanted(name) && !IsCutOff && await retries.RetryAsync(name, cancel);

@@ -32,6 +32,9 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
 
     public ImmutableArray<NamedData> Data { get; init; } = [];
 
+    /// <summary>The unit is a strict service with data, so its loaded file runs a guard first.</summary>
+    public bool NeedsGuard { get; init; }
+
     /// <summary>The unit that this timer, socket or path starts.</summary>
     public string? Triggered { get; init; }
 

@@ -22,6 +22,9 @@ public abstract record AgentTask(string UnitName, string Reason)
     /// <summary>A start for <see cref="UnitRetries"/>.</summary>
     public sealed record Retry(string UnitName, string Reason) : AgentTask(UnitName, Reason);
 
+    /// <summary>Adds the present guard for data to a loaded file, without a restart.</summary>
+    public sealed record Guard(string UnitName, string Reason) : AgentTask(UnitName, Reason);
+
     /// <summary>Adds or removes a <see cref="StartBar"/>.</summary>
     public sealed record Bar(string UnitName, string Reason, bool IsBarred) : AgentTask(UnitName, Reason);
 }

@@ -37,7 +37,7 @@ internal sealed class ClaimedTimers(
     {
         if (open.Find(name) is { } run)
         {
-            if (await ends.OfStartAsync(unit.Triggered!, run, cancel) is not { } ended)
+            if (await ends.OfStartAsync(unit.Triggered!, run, isStopping: false, cancel) is not { } ended)
             {
                 return;
             }
@@ -74,7 +74,8 @@ internal sealed class ClaimedTimers(
     {
         if (open.Find(name) is { } run)
         {
-            await FinishAsync(name, unit, await ends.OfStartAsync(unit.Triggered!, run, cancel) ?? run.Lose(RunEnds.Stopped), cancel);
+            var ended = await ends.OfStartAsync(unit.Triggered!, run, isStopping: true, cancel);
+            await FinishAsync(name, unit, ended ?? run.Lose(RunEnds.Stopped), cancel);
         }
 
         _known.Remove(name);

@@ -67,7 +67,7 @@ internal sealed class JobRuns(
             {
                 await LaunchAsync(name, run, cancel);
             }
-            else if (await ends.OfStartAsync(name, run, cancel) is { } ended)
+            else if (await ends.OfStartAsync(name, run, isStopping: false, cancel) is { } ended)
             {
                 await FinishAsync(name, ended, cancel);
             }
@@ -82,7 +82,7 @@ internal sealed class JobRuns(
     {
         if (open.Find(name) is { } run)
         {
-            await FinishAsync(name, await ends.OfStartAsync(name, run, cancel) ?? run.Lose(RunEnds.Stopped), cancel);
+            await FinishAsync(name, await ends.OfStartAsync(name, run, isStopping: true, cancel) ?? run.Lose(RunEnds.Stopped), cancel);
         }
 
         _checked.Remove(name);

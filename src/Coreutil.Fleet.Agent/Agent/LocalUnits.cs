@@ -28,11 +28,15 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     /// <summary>The units whose file had a <see cref="StartBar"/> at the last read.</summary>
     public ImmutableArray<string> Barred { get; private set; } = [];
 
+    /// <summary>The files of the units at the last read, as the unit manager has them.</summary>
+    public ImmutableDictionary<string, string> Loaded { get; private set; } = [];
+
     public async Task<ImmutableSortedDictionary<string, LocalUnit>> ReadAsync(CancellationToken cancel)
     {
         var before = Current;
         var texts = await manager.ReadLoadedUnitsAsync(cancel);
         texts = texts.RemoveRange(texts.Where(unit => ProxyUnit.Is(unit.Value) || WorkerUnits.Is(unit.Value)).Select(unit => unit.Key));
+        Loaded = texts;
         Barred = [.. texts.Where(unit => StartBar.IsIn(unit.Value)).Select(unit => unit.Key)];
         ImmutableArray<string> unknown;
         lock (_lock)
@@ -89,6 +93,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             Service = service.EndpointPort is not null && LoadedText.PortOf(loaded) is { } port ? service.WithPort(port) : service,
             Application = requirements.Application,
             Data = requirements.Data,
+            NeedsGuard = requirements.IsStrict && UnitName.Suffix(name) == "service" && NamedData.WrittenPlaces(requirements.Data) is not [],
             Triggered = requirements.Triggered,
             IsPersistent = TimerSchedule.IsPersistent(file),
             Needs = requirements.Needs,

@@ -4,7 +4,7 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Agent;
 
 /// <summary>Asks the unit manager how a run has ended.</summary>
-internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider time)
+internal sealed class RunEnds(IUnitManager manager, OpenRuns open, RunSyncs syncs, TimeProvider time)
 {
     public const string Stopped = "it was stopped before its end";
 
@@ -12,7 +12,8 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider 
     private const string Unmet = "a Condition setting or ExecCondition= of the service is not met";
 
     /// <summary>Returns the end of a run that the agent has started, or null while it continues.</summary>
-    public async Task<UnitRun?> OfStartAsync(string service, UnitRun run, CancellationToken cancel)
+    /// <inheritdoc cref="RunSyncs.ConfirmAsync" path="/param"/>
+    public async Task<UnitRun?> OfStartAsync(string service, UnitRun run, bool isStopping, CancellationToken cancel)
     {
         var state = await ReadStateAsync(service, cancel);
         if (state.LastStart == StartResult.Pending || !HasEnded(state))
@@ -28,11 +29,12 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider 
         }
 
         bool hasRun = state.LastStart == StartResult.Done || state.Activity == Activity.Failed;
-        return hasRun ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
+        return hasRun ? await EndAsync(service, run, state, isStopping, cancel) : Fail(run, NotStarted);
     }
 
     /// <summary>Returns the end of a run that a timer has started, or null while it continues.</summary>
-    public async Task<UnitRun?> OfTriggerAsync(string timer, string service, UnitRun run, CancellationToken cancel)
+    /// <inheritdoc cref="RunSyncs.ConfirmAsync" path="/param"/>
+    public async Task<UnitRun?> OfTriggerAsync(string timer, string service, UnitRun run, bool isStopping, CancellationToken cancel)
     {
         // A service is inactive also while its start waits for other units. The timer is "running" in that time.
         var states = await manager.ReadStatesAsync([timer, service], cancel);
@@ -47,7 +49,8 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider 
             return Skip(run);
         }
 
-        return await HasBegunAsync(service, run, cancel) ? await EndAsync(service, run, state, cancel) : Fail(run, NotStarted);
+        bool hasRun = await HasBegunAsync(service, run, cancel);
+        return hasRun ? await EndAsync(service, run, state, isStopping, cancel) : Fail(run, NotStarted);
     }
 
     /// <summary>Returns a success of the service after a timer's failed run, such as that of a start by hand, or null.</summary>
@@ -65,7 +68,13 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider 
 
         var state = await ReadStateAsync(service, cancel);
         bool hasSucceeded = state.Activity == Activity.Inactive && !await manager.WasSkippedAsync(service, failed, cancel);
-        return hasSucceeded ? Succeed(new(machineId, began, RunResult.Running)) : null;
+        if (!hasSucceeded)
+        {
+            return null;
+        }
+
+        var retry = await syncs.ConfirmAsync(service, Succeed(new(machineId, began, RunResult.Running)), isStopping: false, cancel);
+        return retry?.Result == RunResult.Succeeded ? retry : null;
     }
 
     public async Task<bool> HasBegunAsync(string service, UnitRun run, CancellationToken cancel) =>
@@ -90,11 +99,11 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, TimeProvider 
 
     private UnitRun Skip(UnitRun run) => Succeed(run) with { IsSkipped = true, Note = Unmet };
 
-    private async Task<UnitRun> EndAsync(string service, UnitRun run, UnitState state, CancellationToken cancel)
+    private async Task<UnitRun?> EndAsync(string service, UnitRun run, UnitState state, bool isStopping, CancellationToken cancel)
     {
         if (state.Activity != Activity.Failed)
         {
-            return Succeed(run);
+            return await syncs.ConfirmAsync(service, Succeed(run), isStopping, cancel);
         }
 
         int code = (await manager.ReadLastRunAsync(service, cancel)).ExitCode;

@@ -36,6 +36,9 @@ public sealed class UnitFiles(
     /// <summary>Null in a simulation.</summary>
     public PreviewData? Previews { get; init; }
 
+    /// <summary>Null in a simulation.</summary>
+    public UnitGuards? Guards { get; init; }
+
     /// <summary>Removes the tasks that must wait, because a unit lacks something. A stop that a user wants does not wait.</summary>
     /// <param name="wake">Called when a unit has got what it waited for.</param>
     public async Task<ImmutableArray<AgentTask>> PostponeAsync(
@@ -66,8 +69,9 @@ public sealed class UnitFiles(
 
         var lacking = wanted.Where(unit => !IsSupplied(unit, local.GetValueOrDefault(unit.Name), orders, wake, cancel))
             .ToDictionary(unit => unit.Name, StringComparer.Ordinal);
-        var arriving = tasks.Where(task => task is AgentTask.Load or AgentTask.Start).Select(task => task.UnitName).Except(lacking.Keys);
-        foreach (var unit in wanted.IntersectBy(arriving.ToArray(), unit => unit.Name))
+        string[] held = Guards?.Held ?? [];
+        var arriving = tasks.Where(task => task is AgentTask.Load or AgentTask.Start).Select(task => task.UnitName).Union(held);
+        foreach (var unit in wanted.IntersectBy(arriving.Except(lacking.Keys).ToArray(), unit => unit.Name))
         {
             bool hasData = false;
             async Task AskAsync() => hasData = await HasDataAsync(unit, orders, isLoad: !local.ContainsKey(unit.Name), wake, cancel);
@@ -75,6 +79,10 @@ public sealed class UnitFiles(
             if (!hasData)
             {
                 lacking[unit.Name] = unit;
+            }
+            else if (held.Contains(unit.Name))
+            {
+                await failures.TryAsync(new("release", unit.Name), () => Guards!.Release(unit.Name));
             }
         }
 
@@ -107,7 +115,8 @@ public sealed class UnitFiles(
             settings = settings with { ImageVolumes = nameless with { Life = VolumeLife.Discard } };
         }
 
-        return LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) });
+        string loaded = LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) });
+        return Guards?.Complete(load.UnitName, loaded) ?? loaded;
     }
 
     /// <summary>Removes what no unit needs any more. Downloads go in the background, so the next call throws that failure.</summary>

@@ -1,4 +1,5 @@
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -30,11 +31,13 @@ public sealed class UnitRuns
     private readonly IRunKeeper _timers;
     private readonly IRunKeeper _claimedTimers;
 
+    /// <param name="worker">Syncs the data of a run. Null in a simulation without data.</param>
     public UnitRuns(
-        IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, string machineId, TimeProvider time, ILogger log)
+        IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, IDataWorker? worker, string machineId, TimeProvider time,
+        ILogger log)
     {
         (_manager, _units, _failures) = (manager, units, new(log));
-        var ends = new RunEnds(manager, open, time);
+        var ends = new RunEnds(manager, open, new(worker, units, time), time);
         _jobs = new JobRuns(registry, units, open, ends, machineId, time, log);
         _timers = new TimerRuns(registry, manager, units, ends, machineId, time);
         _claimedTimers = new ClaimedTimers(registry, manager, units, open, ends, machineId, time, log);

@@ -1,6 +1,5 @@
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
-using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 
@@ -32,7 +31,6 @@ public sealed class CopyBars(string directory)
     {
         Directory.CreateDirectory(directory);
         AtomicFile.WriteAllText(PathOf(unit), reason);
-        Disk.Sync(directory);
     }
 
     public void Lift(string unit)
@@ -40,7 +38,7 @@ public sealed class CopyBars(string directory)
         if (File.Exists(PathOf(unit)))
         {
             File.Delete(PathOf(unit));
-            Disk.Sync(directory);
+            Durable.Sync(directory);
         }
     }
 

@@ -1,3 +1,4 @@
+using Coreutil.Core.Files;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
@@ -71,13 +72,36 @@ internal sealed class DataLocator(Func<EngineClient> useEngine, LastingVolumes? 
             // With DynamicUser=, only the unit's next start may link the directory into /var/lib.
             string? ofDynamicUser = place.Kind == DataKind.StateDirectory ? $"/var/lib/private/{place.Name}" : null;
             string?[] paths = [await FindAsync(place, limit), ofDynamicUser];
-            return Array.Find(paths, Exists) is { } path
-                ? new(await new FileTools(time, limit).IdentifyAsync(path), FileTools.HasFiles(path))
-                : new(Identity: null, HasFiles: false);
+            return Array.Find(paths, FileTools.Exists) is { } path
+                ? new(PlaceIdentity.Of(path), FileTools.HasFiles(path)) { Path = path }
+                : new(Identity: null, HasFiles: false) { Path = place.HostPath };
+        }
+    }
+
+    /// <inheritdoc cref="IDataWorker.SyncAsync"/>
+    public async Task SyncAsync(DataPlace[] places, CancellationToken cancel)
+    {
+        string[] volumes = [.. places.Where(place => place.Kind == DataKind.Volume).Select(place => place.Name)];
+        string[] paths = [.. places.Select(place => place.HostPath).OfType<string>(), .. await FindMountPointsAsync(volumes, cancel)];
+        await Task.Run(() => Durable.SyncFileSystemsOf(paths), cancel).WaitAsync(cancel);
+    }
+
+    /// <summary>If the engine cannot tell, its usual directory stands in.</summary>
+    private async Task<string[]> FindMountPointsAsync(string[] volumes, CancellationToken cancel)
+    {
+        if (volumes.Length == 0)
+        {
+            return [];
         }
 
-        // The link to a disk that is not mounted counts as missing.
-        static bool Exists(string? path) => Path.Exists(path) && Path.Exists(File.ResolveLinkTarget(path, true)?.FullName ?? path);
+        try
+        {
+            return await useEngine().RunAsync(["volume", "inspect", "--format={{.Mountpoint}}", "--", .. volumes], cancel);
+        }
+        catch (Exception failure) when (ExpectedFailure.Is(failure))
+        {
+            return ["/var/lib/docker", "/var/lib/containers"];
+        }
     }
 
     /// <summary>Returns null for a volume that does not exist.</summary>

@@ -19,7 +19,15 @@ public interface IDataWorker
 
     /// <summary>Returns null if this machine cannot tell what the place has.</summary>
     Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel);
+
+    /// <summary>Waits until all that was written to the file systems of these places is on the disk.</summary>
+    /// <exception cref="IOException">The disk has failed.</exception>
+    Task SyncAsync(DataPlace[] places, CancellationToken cancel);
 }
 
 /// <param name="Identity">Differs for a directory that was made anew. Null if there is none.</param>
-public sealed record PlaceSight(string? Identity, bool HasFiles);
+public sealed record PlaceSight(PlaceIdentity? Identity, bool HasFiles)
+{
+    /// <summary>Where the directory is, or would be. Null for a volume that does not exist.</summary>
+    public string? Path { get; init; }
+}

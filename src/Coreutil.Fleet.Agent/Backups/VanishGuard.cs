@@ -7,8 +7,9 @@ namespace Coreutil.Fleet.Backups;
 
 /// <summary>
 /// Keeps a strict unit from starting empty where it had files, as after a disk was not mounted. It notes each directory when its unit
-/// comes up or goes down. An empty one has vanished if it is not the noted directory, or if it had files at the unit's end. So a program
-/// may empty its own directory. A note counts only for its <see cref="RecordedCopy.Stamp"/>, which a user's choice renews.
+/// comes up or goes down. An empty one has vanished if it is not the noted directory, or if it had files when a user stopped its only
+/// unit. So programs may empty their own directory. A note counts only for its <see cref="RecordedCopy.Stamp"/>, which a user's choice
+/// renews.
 /// </summary>
 public sealed class VanishGuard(IDataWorker worker, string directory)
 {
@@ -17,9 +18,27 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
 
     private readonly DataLooks _looks = new(worker);
 
-    // For each copy: whether its unit was up at the last note.
-    private readonly ConcurrentDictionary<RecordedCopy, bool> _noted = [];
+    // For each copy: the phase of its unit at the last note.
+    private readonly ConcurrentDictionary<RecordedCopy, Phase> _noted = [];
     private volatile ILookup<string, RecordedCopy> _copies = Array.Empty<RecordedCopy>().ToLookup(copy => copy.Unit);
+
+    private enum Phase
+    {
+        Up,
+
+        /// <summary>It has ended by itself or with its machine, and may start again without a command.</summary>
+        Ended,
+
+        Stopped,
+    }
+
+    /// <summary>Guards the starts that fleetd does not order. Null in a simulation.</summary>
+    public StartGuard? Starts { get; init; }
+
+    public Func<string, bool> IsStoppedByUser { get; init; } = _ => true;
+
+    /// <summary>True if another unit names the data, and so may rightly empty it.</summary>
+    public Func<RecordedCopy, bool> IsShared { get; init; } = _ => false;
 
     /// <summary>Takes the copies from the machine's assignment.</summary>
     public void Follow(IEnumerable<RecordedCopy> copies) => _copies = copies.ToLookup(copy => copy.Unit);
@@ -29,7 +48,13 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     {
         foreach (var copy in _copies[unit].Where(copy => File.Exists(PathOf(copy.Data))))
         {
-            if (await _looks.LookAsync(copy.Data, cancel) is { } sight && HasVanished(copy, sight))
+            if (await _looks.LookAsync(copy.Data, cancel) is not { } sight)
+            {
+                continue;
+            }
+
+            Arm(copy, sight);
+            if (HasVanished(copy, sight))
             {
                 return copy;
             }
@@ -41,10 +66,14 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     /// <summary>Call it before the state is published, so that a user's next step after a stop finds the note.</summary>
     public async Task ObserveAsync(string unit, bool isUp, CancellationToken cancel)
     {
-        foreach (var copy in _copies[unit].Where(copy => !_noted.TryGetValue(copy, out bool wasUp) || wasUp != isUp))
+        foreach (var copy in _copies[unit])
         {
-            _noted[copy] = isUp;
-            await NoteAsync(copy, isUp, cancel);
+            var phase = isUp ? Phase.Up : PhaseAfterEnd(unit);
+            if (!_noted.TryGetValue(copy, out var last) || last != phase)
+            {
+                _noted[copy] = phase;
+                await NoteAsync(copy, phase, cancel);
+            }
         }
     }
 
@@ -53,9 +82,9 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     {
         foreach (var copy in _noted.Keys.Where(copy => copy.Unit == unit))
         {
-            if (_noted.TryRemove(copy, out bool wasUp) && wasUp && ReadNote(copy) is not null)
+            if (_noted.TryRemove(copy, out var last) && last != Phase.Stopped && ReadNote(copy) is not null)
             {
-                await NoteAsync(copy, isUp: false, cancel);
+                await NoteAsync(copy, PhaseAfterEnd(unit), cancel);
             }
         }
     }
@@ -63,32 +92,59 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     /// <summary>A restore may rightly bring an empty directory.</summary>
     public void Forget(string data)
     {
+        Starts?.Disarm(data);
         if (File.Exists(PathOf(data)))
         {
             File.Delete(PathOf(data));
+            Durable.SyncNames(directory);
         }
     }
 
-    private async Task NoteAsync(RecordedCopy copy, bool isUp, CancellationToken cancel)
+    private Phase PhaseAfterEnd(string unit) => IsStoppedByUser(unit) ? Phase.Stopped : Phase.Ended;
+
+    private async Task NoteAsync(RecordedCopy copy, Phase phase, CancellationToken cancel)
     {
-        if (await worker.LookAsync(DataPlace.Parse(copy.Data), cancel) is not { } sight || HasVanished(copy, sight, isUp))
+        if (await worker.LookAsync(DataPlace.Parse(copy.Data), cancel) is not { } sight)
         {
             return;
         }
 
-        if (isUp && sight.Identity is null)
+        if (HasVanished(copy, sight, isUp: phase == Phase.Up))
+        {
+            Arm(copy, sight);
+        }
+        else if (phase == Phase.Up && sight.Identity is null)
         {
             // systemd makes a state directory only after it has reported the start, so the next look must try again.
             _noted.TryRemove(copy, out _);
         }
-        else if (isUp || sight.HasFiles)
+        else if (phase == Phase.Up || sight.HasFiles)
         {
-            Directory.CreateDirectory(directory);
-            AtomicFile.WriteAllText(PathOf(copy.Data), $"{copy.Stamp} {sight.Identity} {(isUp ? Running : Filled)}");
+            bool mustKeepFiles = phase == Phase.Stopped && !IsShared(copy);
+            WriteNote(copy, $"{copy.Stamp} {sight.Identity} {(mustKeepFiles ? Filled : Running)}");
+            Arm(copy, sight);
         }
         else
         {
             Forget(copy.Data);
+        }
+    }
+
+    /// <summary>Each run of a timer's service would otherwise wait twice for the disk.</summary>
+    private void WriteNote(RecordedCopy copy, string note)
+    {
+        if (SmallFile.TryReadText(PathOf(copy.Data)) != note)
+        {
+            Directory.CreateDirectory(directory);
+            AtomicFile.WriteAllText(PathOf(copy.Data), note);
+        }
+    }
+
+    private void Arm(RecordedCopy copy, PlaceSight sight)
+    {
+        if (sight.Path is { } path && ReadNote(copy) is ({ Length: > 0 } identity, _) && _copies[copy.Unit].Contains(copy))
+        {
+            Starts?.Arm(copy, identity, path);
         }
     }
 
@@ -99,7 +155,7 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
             return false;
         }
 
-        return sight.Identity != identity || (hadFiles && !isUp);
+        return sight.Identity?.Matches(identity) != true || (hadFiles && !isUp && !IsShared(copy));
     }
 
     private (string Identity, bool HadFiles)? ReadNote(RecordedCopy copy) =>

@@ -39,6 +39,8 @@ public sealed class WorkerUnits(IUnitManager manager, string directory, string s
 
     public Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel) => Locator.LookAsync(place, cancel);
 
+    public Task SyncAsync(DataPlace[] places, CancellationToken cancel) => Locator.SyncAsync(places, cancel);
+
     public async Task<DataResult> RunAsync(DataTask task, string[] writers, CancellationToken cancel)
     {
         var folder = FolderOf(task);

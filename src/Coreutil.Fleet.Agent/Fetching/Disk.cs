@@ -1,6 +1,4 @@
 using System.Security.Cryptography;
-using Coreutil.Core.Linux;
-using Microsoft.Win32.SafeHandles;
 
 namespace Coreutil.Fleet.Fetching;
 
@@ -75,25 +73,5 @@ internal static class Disk
         return first.Length == second.Length && SHA256.HashData(first).AsSpan().SequenceEqual(SHA256.HashData(second));
     }
 
-    /// <summary>Waits until a file, or the names in a directory, are on the disk.</summary>
-    public static void Sync(string path) => Call(path, LibC.SyncAll);
-
-    public static void SyncFileSystemOf(string path) => Call(path, LibC.SyncFileSystem);
-
     public static bool IsFailure(Exception failure) => failure is (IOException and not FetchException) or UnauthorizedAccessException;
-
-    private static void Call(string path, Func<SafeFileHandle, int> call)
-    {
-        int descriptor = LibC.Open(path, LibC.OpenRead | LibC.OpenCloseOnExec, 0);
-        if (descriptor < 0)
-        {
-            throw SystemError.Last();
-        }
-
-        using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
-        if (call(handle) < 0)
-        {
-            throw SystemError.Last();
-        }
-    }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
@@ -198,8 +199,8 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
             if (entry.IsTree)
             {
                 File.SetUnixFileMode(work.Location, Disk.Public);
-                Disk.Sync(work.SizeFile);
-                Disk.Sync(work.Location);
+                Durable.Sync(work.SizeFile);
+                Durable.Sync(work.Location);
             }
 
             Publish(work, entry);
@@ -230,7 +231,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
 
         if (entry.IsTree)
         {
-            Disk.Sync(_directory);
+            Durable.Sync(_directory);
         }
     }
 
@@ -325,7 +326,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         // After a power cut, a half-removed tree must not have its name again.
         if (entry.IsTree)
         {
-            Disk.Sync(_directory);
+            Durable.Sync(_directory);
         }
 
         Disk.Remove(new DirectoryInfo(work.Location));

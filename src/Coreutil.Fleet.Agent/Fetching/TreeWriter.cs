@@ -1,4 +1,5 @@
 using System.Text;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Uploads;
@@ -180,13 +181,13 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
         // One flush of the file system is faster than thousands of single ones, but it also waits for the data of other programs.
         if (_entries.Count > MaxSingleSyncs)
         {
-            Disk.SyncFileSystemOf(root);
+            Durable.SyncFileSystemOf(root);
             return;
         }
 
         foreach (string path in PathsOf(Kind.File).Concat(PathsOf(Kind.Directory)).Append(root))
         {
-            Disk.Sync(path);
+            Durable.Sync(path);
         }
     }
 

@@ -45,7 +45,8 @@ internal sealed record FilterRecord(string Key, PrivatePorts Setting, string[] M
 
     public void Write(string directory, string script)
     {
-        AtomicFile.WriteAllText(Path.Combine(directory, RecordName), JsonSerializer.Serialize(this, FilterJson.Default.FilterRecord));
+        string json = JsonSerializer.Serialize(this, FilterJson.Default.FilterRecord);
+        AtomicFile.WriteAllText(Path.Combine(directory, RecordName), json, Durability.OldOrNew);
         AtomicFile.WriteAllText(Path.Combine(directory, ScriptName), script);
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Core.Linux;
+using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
@@ -36,7 +37,7 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
 
         int newParents = ParentsOf(paths[0]).Count(parent => !Path.Exists(parent));
         Disk.CreatePublic(paths[0]);
-        return $"{await new FileTools(time, cancel).IdentifyAsync(paths[0])}+{newParents}";
+        return $"{PlaceIdentity.Of(paths[0])}+{newParents}";
     }
 
     /// <summary>Returns false if the place is gone or is another one, or if a foreign container has it.</summary>
@@ -51,7 +52,7 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
         var tools = new FileTools(time, cancel);
         string[] paths = PathsOf(place);
         string? path = Array.Find(paths, IsDirectory);
-        if (path is null || identity.Split('+') is not [var birth, var newParents] || await tools.IdentifyAsync(path) != birth)
+        if (path is null || identity.Split('+') is not [var birth, var newParents] || PlaceIdentity.Of(path)?.Matches(birth) != true)
         {
             return false;
         }

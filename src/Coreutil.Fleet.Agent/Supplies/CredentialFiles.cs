@@ -132,7 +132,7 @@ public sealed class CredentialFiles(string directory, ISecretSource source)
         {
             Directory.CreateDirectory(directory, OnlyOwner);
             File.SetUnixFileMode(directory, OnlyOwner);
-            AtomicFile.Write(path, content, mount?.Mode ?? AllRead, isDurable: false, file => SetOwner(file, mount));
+            AtomicFile.Write(path, content, mount?.Mode ?? AllRead, Durability.None, file => SetOwner(file, mount));
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {

@@ -37,6 +37,8 @@ public static partial class LoadedText
 {
     private const string Heading = "# fleet has made this file from the following one.\n";
 
+    private const string GuardHeading = "# No start may find this unit without its data.\n";
+
     // The bar at the end keeps a backslash from continuing the comment.
     private const string Opening = "# |";
     private const char Closing = '|';
@@ -109,8 +111,20 @@ public static partial class LoadedText
             options.Add(new("Timer", "OnActiveSec", "100y"));
         }
 
-        var quoted = text.Split('\n').Select(line => $"{Opening}{line}{Closing}\n");
-        return $"{Heading}{string.Concat(quoted)}\n{new UnitFile([.. options]).Serialise()}";
+        return CommentOn(text) + new UnitFile([.. options]).Serialise();
+    }
+
+    /// <summary>Returns the command of <see cref="WithGuard"/>, or null.</summary>
+    public static string? GuardOf(string loaded) =>
+        GuardLines().Match(loaded) is { Success: true } guard ? guard.Groups["command"].Value : null;
+
+    /// <summary>Makes a command the first of a service, in place of an earlier guard. <see cref="SourceOf"/> stays the same.</summary>
+    public static string WithGuard(string loaded, string command)
+    {
+        string text = loaded.StartsWith(Heading, StringComparison.Ordinal) ? GuardLines().Replace(loaded, "") : CommentOn(loaded) + loaded;
+        int afterComment = text.IndexOf("\n\n", StringComparison.Ordinal) + "\n\n".Length;
+        int place = ResetLine().Match(text) is { Success: true } reset ? reset.Index + reset.Length : afterComment;
+        return text.Insert(place, $"{GuardHeading}[Service]\nExecStartPre={command}\n");
     }
 
     /// <summary>Returns the text in the registry from which a loaded text was made.</summary>
@@ -129,6 +143,9 @@ public static partial class LoadedText
     /// <summary>Returns the last <c>$PORT</c> of a loaded text, or null.</summary>
     public static int? PortOf(string loaded) =>
         int.TryParse(PortLine().Match(loaded).Groups["port"].Value, CultureInfo.InvariantCulture, out int port) ? port : null;
+
+    private static string CommentOn(string text) =>
+        $"{Heading}{string.Concat(text.Split('\n').Select(line => $"{Opening}{line}{Closing}\n"))}\n";
 
     /// <summary>The unit manager would drop the word <c>$CREDENTIALS_DIRECTORY/NAME</c> from a command.</summary>
     private static UnitOption WithBraces(UnitOption option) => option.Name.StartsWith("Exec", StringComparison.Ordinal)
@@ -195,6 +212,13 @@ public static partial class LoadedText
 
     [GeneratedRegex("^Environment=PORT=(?<port>[0-9]+)$", RegexOptions.Multiline | RegexOptions.RightToLeft)]
     private static partial Regex PortLine();
+
+    [GeneratedRegex($@"^{GuardHeading}\[Service]\nExecStartPre=(?<command>.*)\n", RegexOptions.Multiline)]
+    private static partial Regex GuardLines();
+
+    /// <summary>The last line that drops all earlier commands of its kind.</summary>
+    [GeneratedRegex(@"^ExecStartPre=\n", RegexOptions.Multiline | RegexOptions.RightToLeft)]
+    private static partial Regex ResetLine();
 
     [GeneratedRegex(@"(?<!\$)\$CREDENTIALS_DIRECTORY(?=/)")]
     private static partial Regex BareCredentialsVariable();

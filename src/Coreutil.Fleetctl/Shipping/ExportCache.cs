@@ -33,7 +33,8 @@ internal sealed class ExportCache(AppletContext context)
             if (Folder is not null)
             {
                 Directory.CreateDirectory(Path.GetDirectoryName(FileName)!);
-                AtomicFile.WriteAllText(FileName, string.Join('\n', [.. ReadLines().TakeLast(MostEntries - 1), line, ""]));
+                string text = string.Join('\n', [.. ReadLines().TakeLast(MostEntries - 1), line, ""]);
+                AtomicFile.WriteAllText(FileName, text, Durability.OldOrNew);
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -39,7 +39,7 @@ internal sealed class FakeMachine : IAsyncDisposable
         Checks = new(Time);
         Health = new(Checks, new(Checks, Registry, Time), new(Keys, Layout, Id, Ttl, Time), Id, () => "127.0.0.1", Time, Log);
         var open = new OpenRuns(Path.Combine(_directory, "runs"));
-        Runs = new(Registry, Manager, Units, open, Id, Time, Log);
+        Runs = new(Registry, Manager, Units, open, worker: null, Id, Time, Log);
         Repairs = new(Time);
         Retries = new(Manager, Units, Time, Log);
         var credentials = new CredentialFiles(Path.Combine(_directory, "credentials"), new StoredSecrets(keys: null, Registry));

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Coreutil.Core.Files;
-using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 
@@ -10,7 +9,7 @@ namespace Coreutil.Fleet.Backups.Work;
 /// What a machine knows of its copy of a unit's data. A backup compares it with the repository, and so needs no registry to recognise a
 /// copy that was begun anew or is outdated.
 /// </summary>
-/// <param name="Identities">By volume or directory: the result of <see cref="FileTools.IdentifyAsync"/>.</param>
+/// <param name="Identities">By volume or directory: the text of its <see cref="PlaceIdentity"/>.</param>
 /// <param name="Cluster">The cluster that has last saved or restored the copy.</param>
 internal sealed record CopyMark(int Generation, Dictionary<string, string> Identities, string? Cluster = null)
 {
@@ -37,7 +36,7 @@ internal sealed record CopyMark(int Generation, Dictionary<string, string> Ident
     }
 
     /// <summary>Returns why these directories do not continue the newest snapshot, or null.</summary>
-    public static string? WhyForeign(CopyMark? mark, Dictionary<string, string> present, DataSnapshot newest)
+    public static string? WhyForeign(CopyMark? mark, Dictionary<string, PlaceIdentity?> present, DataSnapshot newest)
     {
         if (mark is null || !present.Keys.Any(mark.Identities.ContainsKey))
         {
@@ -49,8 +48,11 @@ internal sealed record CopyMark(int Generation, Dictionary<string, string> Ident
             return "the repository has snapshots of a later copy";
         }
 
-        string? replaced = present.Keys.FirstOrDefault(key => mark.Identities.GetValueOrDefault(key, present[key]) != present[key]);
+        string? replaced = present.Keys.FirstOrDefault(IsReplaced);
         return replaced is null ? null : $"{replaced} was deleted or replaced since the last backup";
+
+        // A directory that was missing has an empty mark.
+        bool IsReplaced(string key) => mark.Identities.TryGetValue(key, out string? known) && !(present[key]?.Matches(known) ?? known == "");
     }
 
     /// <summary>It leaves an equal file alone, so that data can leave a full disk.</summary>
@@ -59,9 +61,8 @@ internal sealed record CopyMark(int Generation, Dictionary<string, string> Ident
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(this, WorkJson.Default.CopyMark);
         if (!File.Exists(path) || !File.ReadAllBytes(path).SequenceEqual(json))
         {
-            string directory = Directory.CreateDirectory(Path.GetDirectoryName(path)!).FullName;
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
             AtomicFile.Write(path, json);
-            Disk.Sync(directory);
         }
     }
 }

@@ -70,7 +70,7 @@ public sealed class DataWork(string directory, TimeProvider time)
         var task = order.Task;
         if (task.Action == DataAction.Install)
         {
-            return await new Installing(order, files, time.GetUtcNow()).RunAsync();
+            return new Installing(order, time.GetUtcNow()).Run();
         }
 
         await Task.WhenAll(order.Paths.Select(path => files.RemoveBesideAsync(path, StagedList, Staged, Scratch)));

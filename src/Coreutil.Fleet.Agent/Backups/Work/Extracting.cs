@@ -1,3 +1,4 @@
+using Coreutil.Core.Files;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
@@ -32,7 +33,7 @@ internal sealed class Extracting(DataTask task, Restic restic, FileTools files)
             await choice.Restic.RestoreAsync(choice.Snapshot, scratch, makesHoles: false, candidates);
             string found = ChooseFound(Array.FindAll(candidates, candidate => Path.Exists(scratch + candidate)), choice.Snapshot);
             Directory.Move(Path.Join(await reader.LocateAsync(Path.GetDirectoryName(found)!), Path.GetFileName(found)), destination);
-            Disk.SyncFileSystemOf(into);
+            Durable.SyncFileSystemOf(into);
         }
         finally
         {

@@ -36,6 +36,9 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     /// <summary>True also for the directory itself.</summary>
     public static bool IsIn(string path, string directory) => $"{path}/".StartsWith($"{directory.TrimEnd('/')}/", StringComparison.Ordinal);
 
+    /// <summary>The link to a disk that is not mounted counts as missing.</summary>
+    public static bool Exists(string? path) => Path.Exists(path) && Path.Exists(File.ResolveLinkTarget(path, true)?.FullName ?? path);
+
     /// <summary>False for a missing path, and for the top of an empty disk.</summary>
     public static bool HasFiles(string path) => Directory.Exists(path)
         ? Directory.EnumerateFileSystemEntries(path).Any(entry => Path.GetFileName(entry) != "lost+found")
@@ -89,20 +92,6 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
         Disk.CreatePublic(Path.GetDirectoryName(path)!);
         await RequireOwnAsync(Directory.CreateDirectory(Path.GetDirectoryName(side)!, Disk.Private).FullName);
         return Directory.CreateDirectory(side).FullName;
-    }
-
-    /// <summary>The result outlasts a rename and a reboot, but not a deletion. It is null if the path does not exist.</summary>
-    public async Task<string?> IdentifyAsync(string path)
-    {
-        if (!Path.Exists(path))
-        {
-            return null;
-        }
-
-        // An overlay numbers its directories anew at each mount, so the inode counts only on a file system without times of birth.
-        string[] words = (await StatAsync("-Lc", "%i %.9W", path)).Split(' ');
-        var (inode, birth) = (words[0], words[1]);
-        return birth.StartsWith('0') ? inode : birth;
     }
 
     public async Task<Tally> CountAsync(string path)

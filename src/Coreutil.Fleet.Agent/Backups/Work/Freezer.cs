@@ -29,7 +29,12 @@ internal sealed class Freezer(string record)
 
     public void Thaw()
     {
-        foreach (string group in File.Exists(record) ? File.ReadAllLines(record) : [])
+        if (!File.Exists(record))
+        {
+            return;
+        }
+
+        foreach (string group in File.ReadAllLines(record))
         {
             try
             {

@@ -1,25 +1,25 @@
 using System.Globalization;
-using Coreutil.Fleet.Fetching;
+using Coreutil.Core.Files;
 using Coreutil.Fleet.Jobs.Backups;
 
 namespace Coreutil.Fleet.Backups.Work;
 
 /// <summary>Sets the present files aside, and renames a download into their place. A second run continues an interrupted one.</summary>
-internal sealed class Installing(WorkOrder order, FileTools files, DateTimeOffset now)
+internal sealed class Installing(WorkOrder order, DateTimeOffset now)
 {
     /// <summary>Returns the file with the identities of a complete download. They show which directories are in place already.</summary>
     public static string ListOf(WorkOrder order) => Path.Combine(FileTools.SideOf(order.Paths[0]), DataWork.StagedList);
 
-    public async Task<DataResult> RunAsync()
+    public DataResult Run()
     {
         const string Gone = "the download is gone: run the command again";
         var download = CopyMark.Read(ListOf(order)) ?? throw new IOException(Gone);
         var open = new List<string>();
         foreach (var (key, path) in order.Task.Data.Zip(order.Paths))
         {
-            if (download.Identities.TryGetValue(key, out string? wanted) && await files.IdentifyAsync(path) != wanted)
+            if (download.Identities.TryGetValue(key, out string? wanted) && PlaceIdentity.Of(path)?.Matches(wanted) != true)
             {
-                open.Add(await files.IdentifyAsync(StagedOf(path)) == wanted ? path : throw new IOException(Gone));
+                open.Add(PlaceIdentity.Of(StagedOf(path))?.Matches(wanted) == true ? path : throw new IOException(Gone));
             }
         }
 
@@ -48,8 +48,8 @@ internal sealed class Installing(WorkOrder order, FileTools files, DateTimeOffse
         }
 
         Directory.Move(StagedOf(path), path);
-        Disk.Sync(FileTools.SideOf(path));
-        Disk.Sync(Path.GetDirectoryName(path)!);
+        Durable.Sync(FileTools.SideOf(path));
+        Durable.Sync(Path.GetDirectoryName(path)!);
         return aside;
     }
 }

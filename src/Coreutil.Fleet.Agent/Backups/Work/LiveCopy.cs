@@ -1,6 +1,6 @@
 using System.Globalization;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
-using Coreutil.Fleet.Fetching;
 
 namespace Coreutil.Fleet.Backups.Work;
 
@@ -44,7 +44,7 @@ internal sealed class LiveCopy(string source, string copy)
 
     public async Task CopyAsync(FileTools files)
     {
-        Disk.SyncFileSystemOf(source);
+        Durable.SyncFileSystemOf(source);
         try
         {
             await files.CopyAsync(source, copy);

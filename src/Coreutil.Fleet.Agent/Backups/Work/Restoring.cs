@@ -1,5 +1,5 @@
+using Coreutil.Core.Files;
 using Coreutil.Fleet.Containers.Images;
-using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs.Backups;
 
 namespace Coreutil.Fleet.Backups.Work;
@@ -14,7 +14,7 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
 
     public async Task<DataResult> RunAsync()
     {
-        var displaced = _task.Action == DataAction.Verify ? [] : await CheckDestinationAsync();
+        var displaced = _task.Action == DataAction.Verify ? [] : CheckDestination();
         var choice = await SnapshotChoice.MakeAsync(_task, restic);
         var reader = new SnapshotReader(choice.Restic, choice.Snapshot, _scratch, files);
         var manifest = await Care.NotingDamageAsync(() => ReadAsync(reader, choice));
@@ -26,7 +26,7 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
     }
 
     /// <summary>Returns a warning for each directory whose files only <c>--force</c> lets the installation set aside.</summary>
-    private async Task<string[]> CheckDestinationAsync()
+    private string[] CheckDestination()
     {
         if (order.Paths.Select(FileTools.WhyFixed).OfType<string>().FirstOrDefault() is { } mounted)
         {
@@ -38,7 +38,7 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
         var unknown = new List<string>();
         foreach (var (key, path) in _task.Data.Zip(order.Paths).Where(place => _task.Bounds.NewData.Contains(place.First)))
         {
-            if (FileTools.HasFiles(path) && await files.IdentifyAsync(path) != known?.GetValueOrDefault(key))
+            if (FileTools.HasFiles(path) && PlaceIdentity.Of(path)?.Matches(known?.GetValueOrDefault(key)) != true)
             {
                 unknown.Add($"{path} has files that fleet does not know");
             }
@@ -101,8 +101,8 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
             string tree = await reader.LocateAsync(entry!.Path);
             warnings.AddRange(await detaching.RunAsync(entry, tree));
             await files.MoveAsync(tree, staged);
-            Disk.SyncFileSystemOf(side);
-            identities[key] = (await files.IdentifyAsync(staged))!;
+            Durable.SyncFileSystemOf(side);
+            identities[key] = $"{PlaceIdentity.Of(staged)}";
         }
 
         int generation = _task.Source is null ? lastGeneration + 1 : 0;

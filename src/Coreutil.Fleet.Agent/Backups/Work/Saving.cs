@@ -126,8 +126,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
     /// <summary>Returns the generation of this copy. The mark comes before the snapshot, which would otherwise look foreign.</summary>
     private async Task<int> MarkAsync(DataSnapshot? newest, long bytes)
     {
-        string?[] identities = await Task.WhenAll(order.Paths.Select(_files.IdentifyAsync));
-        var present = _task.Data.Zip(identities).ToDictionary(pair => pair.First, pair => pair.Second ?? "");
+        var present = _task.Data.Zip(order.Paths).ToDictionary(pair => pair.First, pair => PlaceIdentity.Of(pair.Second));
         var mark = CopyMark.Find(order);
         int generation = mark?.Generation ?? 1;
         if (newest is not null && !restic.Owner.Owns(newest) && mark?.Cluster is { } cluster && cluster == restic.Owner.Cluster)
@@ -147,7 +146,8 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
             generation = _task.IsForced ? newest!.Generation + 1 : throw new IOException($"{reason}: {Advice}");
         }
 
-        new CopyMark(generation, present, restic.Owner.Cluster).Write(CopyMark.PathOf(order));
+        var marks = present.ToDictionary(place => place.Key, place => $"{place.Value}");
+        new CopyMark(generation, marks, restic.Owner.Cluster).Write(CopyMark.PathOf(order));
         return generation;
     }
 

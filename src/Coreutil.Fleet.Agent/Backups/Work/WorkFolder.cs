@@ -42,7 +42,7 @@ internal sealed record WorkFolder(string Location)
     public void WriteOrder(WorkOrder order)
     {
         Directory.CreateDirectory(Location, Disk.Private);
-        AtomicFile.Write(OrderFile, JsonSerializer.SerializeToUtf8Bytes(order, WorkJson.Default.WorkOrder), isDurable: false);
+        AtomicFile.Write(OrderFile, JsonSerializer.SerializeToUtf8Bytes(order, WorkJson.Default.WorkOrder), durability: Durability.None);
     }
 
     /// <summary>Removes the file, because it has the secret.</summary>
@@ -53,8 +53,11 @@ internal sealed record WorkFolder(string Location)
         return JsonSerializer.Deserialize(json, WorkJson.Default.WorkOrder)!;
     }
 
-    public void WriteResult(DataResult result) =>
-        AtomicFile.Write(ResultFile, JsonSerializer.SerializeToUtf8Bytes(result, WorkJson.Default.DataResult));
+    public void WriteResult(DataResult result)
+    {
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(result, WorkJson.Default.DataResult);
+        AtomicFile.Write(ResultFile, json, durability: Durability.OldOrNew);
+    }
 
     public DataResult? ReadResult() =>
         File.Exists(ResultFile) ? JsonSerializer.Deserialize(File.ReadAllBytes(ResultFile), WorkJson.Default.DataResult) : null;

@@ -40,7 +40,7 @@ internal sealed class RegistryLogin(string parent) : IDisposable
     {
         string file = Path.Combine(_directory, "config.json");
         Directory.CreateDirectory(_directory, Disk.Private);
-        AtomicFile.Write(file, Encoding.UTF8.GetBytes(Format(registry, secret)), isDurable: false);
+        AtomicFile.Write(file, Encoding.UTF8.GetBytes(Format(registry, secret)), durability: Durability.None);
         var variables = new Dictionary<string, string> { ["DOCKER_CONFIG"] = _directory, ["REGISTRY_AUTH_FILE"] = file };
         return client with { Environment = variables };
     }

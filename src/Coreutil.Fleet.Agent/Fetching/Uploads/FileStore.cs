@@ -1,3 +1,4 @@
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Uploads;
@@ -45,7 +46,7 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
             lock (_lock)
             {
                 File.Move(work, PathOf(sum), overwrite: true);
-                Disk.Sync(_directory);
+                Durable.Sync(_directory);
                 _uses[sum] = time.GetTimestamp();
                 NoteCheck(sum);
             }
@@ -198,7 +199,7 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
             if (!Directory.Exists(_directory))
             {
                 Directory.CreateDirectory(_directory, Disk.Private);
-                Disk.Sync(stateDirectory);
+                Durable.Sync(stateDirectory);
             }
 
             long free = Space.Measure(_directory).Free;

@@ -139,7 +139,7 @@ public sealed class SlowDataTests : IDataWorker, IAsyncDisposable
 
         Assert.Equal("shop.service", await PassWithoutPatienceAsync("db.service"));
 
-        _sight.SetResult(new("1", HasFiles: true));
+        _sight.SetResult(new(new("1.0", Inode: 1), HasFiles: true));
         await _woken.Task.Soon();
         Assert.Equal("db.service shop.service", await PassAsync());
         Assert.NotNull(Assert.Single(_files.Data!.ListNotes()).Value.Found);
@@ -148,6 +148,8 @@ public sealed class SlowDataTests : IDataWorker, IAsyncDisposable
     Task<PlaceSight?> IDataWorker.LookAsync(DataPlace place, CancellationToken cancel) => _sight.Task;
 
     Task<DataResult> IDataWorker.RunAsync(DataTask task, string[] writers, CancellationToken cancel) => throw new NotSupportedException();
+
+    Task IDataWorker.SyncAsync(DataPlace[] places, CancellationToken cancel) => Task.CompletedTask;
 
     bool IDataWorker.IsPausing(DataTask task) => false;
 

@@ -18,7 +18,9 @@ public sealed class UnitRunsTests : IAsyncDisposable
 
     private DateTimeOffset Now => _machine.Time.GetUtcNow();
 
-    private RunEnds Ends => new(_machine.Manager, new(_machine.PathOf("runs")), _machine.Time);
+    private RunEnds Ends => new(_machine.Manager, new(_machine.PathOf("runs")), Syncs, _machine.Time);
+
+    private RunSyncs Syncs => new(worker: null, _machine.Units, _machine.Time);
 
     public ValueTask DisposeAsync() => _machine.DisposeAsync();
 
@@ -81,7 +83,7 @@ public sealed class UnitRunsTests : IAsyncDisposable
         _machine.Manager.EndStart(Unit, StartResult.Done);
         (_machine.Manager.LastRun, _machine.Manager.WasSkipped) = (new(Now.AddSeconds(failedAfter), ExitCode: 1), true);
 
-        Assert.Equal(result, (await Ends.OfStartAsync(Unit, new(FakeMachine.Id, Now, RunResult.Running), Cancel))?.Result);
+        Assert.Equal(result, (await Ends.OfStartAsync(Unit, new(FakeMachine.Id, Now, RunResult.Running), isStopping: false, Cancel))?.Result);
     }
 
     [Fact]

@@ -191,6 +191,8 @@ public sealed class DataKeeperTests : IDisposable
 
         public Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel) => Task.FromResult<PlaceSight?>(null);
 
+        public Task SyncAsync(DataPlace[] places, CancellationToken cancel) => Task.CompletedTask;
+
         public bool IsPausing(DataTask task) => HasFrozen;
 
         public Task KeepAsync(IEnumerable<DataTask> tasks, CancellationToken cancel)

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs.Backups;
 using static Coreutil.Tests.Fleet.Backups.ScriptedRestic;
@@ -91,7 +92,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task A_copy_with_a_damaged_mark_needs_force_and_begins_a_generation()
     {
-        await ContinueAsync(Snapshot(1));
+        Continue(Snapshot(1));
         File.WriteAllText(CopyMark.PathOf(_store.OrderOf(_live)), "{");
 
         await FailsAsync(SaveAsync(_live), "snapshots of other files");
@@ -102,7 +103,7 @@ public sealed class SavingTests : IDisposable
     public async Task A_snapshot_is_the_newest_also_after_the_clock_was_set_back()
     {
         var future = Snapshot(day: 50_000);
-        await ContinueAsync(future);
+        Continue(future);
 
         Assert.True((await SaveAsync(_live)).Snapshot!.Time > future.Time);
     }
@@ -112,7 +113,7 @@ public sealed class SavingTests : IDisposable
     [InlineData(DataAction.FinalBackup, "--force", false)]
     public async Task The_final_backup_reads_each_file_again_and_spends_no_time_on_expiry(DataAction action, string flag, bool expires)
     {
-        await ContinueAsync(Snapshot(4), Snapshot(3), Snapshot(2));
+        Continue(Snapshot(4), Snapshot(3), Snapshot(2));
 
         await SaveAsync(_live with { Action = action });
 
@@ -123,7 +124,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task A_failed_expiry_is_a_warning_and_its_snapshots_stay_listed()
     {
-        await ContinueAsync(Snapshot(4), Snapshot(3), Snapshot(2));
+        Continue(Snapshot(4), Snapshot(3), Snapshot(2));
         _store.On("forget", "exit 1");
 
         var result = await SaveAsync(_live);
@@ -150,7 +151,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task In_a_damaged_repository_the_snapshot_is_read_back_and_none_expires()
     {
-        await ContinueAsync(Snapshot(4), Snapshot(3), Snapshot(2));
+        Continue(Snapshot(4), Snapshot(3), Snapshot(2));
         _store.On("dump", "");
 
         var result = await _store.WorkAsync(_store.OrderOf(_live with { IsStoreDamaged = true }));
@@ -162,7 +163,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task A_full_store_loses_its_expired_snapshots_although_the_backup_fails()
     {
-        await ContinueAsync(Snapshot(4), Snapshot(3), Snapshot(2), Snapshot(1));
+        Continue(Snapshot(4), Snapshot(3), Snapshot(2), Snapshot(1));
         _store.On("backup", "echo no space left on device >&2; exit 1");
 
         await FailsAsync(SaveAsync(_live), "no space left");
@@ -207,7 +208,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task A_write_after_the_stop_takes_the_final_snapshot_back()
     {
-        await ContinueAsync(Snapshot(1));
+        Continue(Snapshot(1));
         SetClockBeforeLastWrite();
 
         await FailsAsync(SaveAsync(_live with { Action = DataAction.FinalBackup }), "has changed after the stop");
@@ -236,7 +237,7 @@ public sealed class SavingTests : IDisposable
     public async Task A_database_that_has_shrunk_and_lost_all_its_files_has_begun_anew(
         DataAction action, int pause, int filesBefore, int bytesBefore, bool isRefused)
     {
-        await ContinueAsync(Snapshot(day: 50_000) with { Files = filesBefore, Bytes = bytesBefore });
+        Continue(Snapshot(day: 50_000) with { Files = filesBefore, Bytes = bytesBefore });
         HideTheFile();
 
         var result = await _store.WorkAsync(_store.OrderOf(_live with { Action = action, Pause = TimeSpan.FromSeconds(pause) }));
@@ -247,7 +248,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task A_database_may_shrink_while_it_has_a_file_of_its_last_backup()
     {
-        await ContinueAsync(Snapshot(day: 50_000) with { Bytes = 1000 });
+        Continue(Snapshot(day: 50_000) with { Bytes = 1000 });
 
         Assert.NotNull((await SaveAsync(_paused)).Snapshot);
     }
@@ -255,7 +256,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task A_restored_copy_may_be_smaller_than_the_snapshots_of_the_generation_before()
     {
-        await ContinueAsync(Snapshot(1) with { Generation = 0, Bytes = 1000 });
+        Continue(Snapshot(1) with { Generation = 0, Bytes = 1000 });
         HideTheFile();
 
         Assert.Equal(1, (await SaveAsync(_paused)).Snapshot!.Generation);
@@ -264,7 +265,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task A_forced_backup_of_an_outdated_copy_overtakes_the_later_generations()
     {
-        await ContinueAsync(Snapshot(1) with { Generation = 5 });
+        Continue(Snapshot(1) with { Generation = 5 });
 
         _store.Lists((await SaveAsync(_live with { IsForced = true })).Snapshot!);
 
@@ -274,7 +275,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task Data_whose_files_were_truncated_is_refused_as_empty()
     {
-        await ContinueAsync(Snapshot(1));
+        Continue(Snapshot(1));
         File.WriteAllText($"{_store.Data}/file", "");
 
         var result = await _store.WorkAsync(_store.OrderOf(_live));
@@ -306,7 +307,7 @@ public sealed class SavingTests : IDisposable
     [Fact]
     public async Task Snapshots_within_the_time_to_keep_do_not_expire()
     {
-        await ContinueAsync(Snapshot(4), Snapshot(3), Snapshot(2), Snapshot(1));
+        Continue(Snapshot(4), Snapshot(3), Snapshot(2), Snapshot(1));
 
         await SaveAsync(_live with { Keep = _store.Time.GetUtcNow() - Snapshot(3).Time });
 
@@ -369,10 +370,10 @@ public sealed class SavingTests : IDisposable
     }
 
     /// <summary>Makes these the earlier snapshots of the present copy.</summary>
-    private async Task ContinueAsync(params DataSnapshot[] snapshots)
+    private void Continue(params DataSnapshot[] snapshots)
     {
-        string? identity = await new FileTools(_store.Time, Cancel).IdentifyAsync(_store.Data);
-        new CopyMark(Generation: 1, new() { ["state:db"] = identity! }).Write(CopyMark.PathOf(_store.OrderOf(_live)));
+        string identity = $"{PlaceIdentity.Of(_store.Data)}";
+        new CopyMark(Generation: 1, new() { ["state:db"] = identity }).Write(CopyMark.PathOf(_store.OrderOf(_live)));
         _store.Lists(snapshots);
     }
 

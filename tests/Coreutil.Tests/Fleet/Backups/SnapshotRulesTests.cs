@@ -1,4 +1,5 @@
 using System.Text;
+using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Repositories;
@@ -72,15 +73,20 @@ public sealed class SnapshotRulesTests
     }
 
     [Theory]
-    [InlineData(2, "state:db", "same", "^$")]
-    [InlineData(3, "state:db", "same", "^$")]
-    [InlineData(1, "state:db", "same", "a later copy")]
-    [InlineData(2, "state:db", "earlier", "deleted or replaced")]
-    [InlineData(2, "state:other", "same", "other files")]
+    [InlineData(2, "state:db", "17.250000000", "^$")]
+    [InlineData(3, "state:db", "17.250000000", "^$")]
+    [InlineData(1, "state:db", "17.250000000", "a later copy")]
+    [InlineData(2, "state:db", "17", "^$")]
+    [InlineData(2, "state:db", "17.25", "^$")]
+    [InlineData(2, "state:db", "4096", "^$")]
+    [InlineData(2, "state:db", "17.250000001", "deleted or replaced")]
+    [InlineData(2, "state:db", "1", "deleted or replaced")]
+    [InlineData(2, "state:db", "", "deleted or replaced")]
+    [InlineData(2, "state:other", "17.250000000", "other files")]
     public void Only_the_latest_copy_continues_the_snapshots(int generation, string data, string identity, string reason)
     {
         var mark = new CopyMark(generation, new() { [data] = identity });
-        var present = new Dictionary<string, string> { ["state:db"] = "same", ["state:added"] = "any" };
+        var present = new Dictionary<string, PlaceIdentity?> { ["state:db"] = new("17.250000000", Inode: 4096), ["state:added"] = null };
 
         Assert.Matches(reason, CopyMark.WhyForeign(mark, present, Snapshot(generation: 2, day: 1)) ?? "");
     }

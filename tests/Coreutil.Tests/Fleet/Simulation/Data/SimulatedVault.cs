@@ -36,6 +36,9 @@ internal sealed class SimulatedVault(TimeProvider time)
     /// <summary>Says whether a program has written to a volume or directory that <see cref="Disks"/> lacks.</summary>
     public Func<(string Machine, string Data), bool> WasUsed { get; init; } = _ => false;
 
+    /// <summary>Stands for the disk at the end of a run.</summary>
+    public Func<DataPlace[], Task> Sync { get; set; } = _ => Task.CompletedTask;
+
     public IDataWorker WorkerOn(string machine) => new Worker(this, machine, time);
 
     private static (string, string) DiskOf(string machine, DataPlace place) =>
@@ -43,7 +46,7 @@ internal sealed class SimulatedVault(TimeProvider time)
 
     private PlaceSight Look(string machine, DataPlace place) => Vanished.Contains(place.Key)
         ? new(null, HasFiles: false)
-        : new("1", HasFiles: Disks.ContainsKey(DiskOf(machine, place)) || WasUsed(DiskOf(machine, place)));
+        : new(new(Birth: "1.0", Inode: 1), HasFiles: Disks.ContainsKey(DiskOf(machine, place)) || WasUsed(DiskOf(machine, place)));
 
     private DataResult CarryOut(DataTask task, string machine)
     {
@@ -113,6 +116,8 @@ internal sealed class SimulatedVault(TimeProvider time)
 
         public Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel) =>
             Task.FromResult<PlaceSight?>(vault.Look(machine, place));
+
+        public Task SyncAsync(DataPlace[] places, CancellationToken cancel) => vault.Sync(places);
 
         public bool IsPausing(DataTask task) => task.Action == DataAction.Backup && _running.Contains(task);
 
