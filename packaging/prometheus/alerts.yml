@@ -253,6 +253,13 @@ groups:
         annotations:
           summary: "The network interface {{ $labels.subject }} has lost its link. See 'fleetctl alerts'."
 
+      - alert: ClockIsWrong
+        expr: max by (job, subject) (fleet_alert{name="ClockIsWrong"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of the machine {{ $labels.subject }} differs from the others. See 'fleetctl alerts'."
+
       - alert: DaemonRestarted
         expr: max by (job, subject) (fleet_alert{name="DaemonRestarted"})
         labels:

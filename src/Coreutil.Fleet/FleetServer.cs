@@ -158,9 +158,11 @@ public sealed class FleetServer : IAsyncDisposable
             WatchedPart.Loop(_changes.Progress, "records who changed what"));
         if (!config.DisableEngine)
         {
-            var alertLoop = new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log);
+            var clocks = new ClockSurvey(_id, _forwarder.ReadDateAsync, time);
+            var alertLoop = new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log) { Clocks = clocks };
             AddLoop(alertLoop.RunAsync, WatchedPart.Loop(alertLoop.Progress, "sends alerts"));
-            var previews = new PreviewLoop(registry, IsLeader, _changes.Add, time);
+            var deadlines = new PreviewDeadlines(registry, keys, paths, Path.Combine(config.StateDirectory, "deadlines"), time);
+            var previews = new PreviewLoop(registry, deadlines, IsLeader, _changes.Add, time) { HasWrongClock = () => clocks.IsOwnWrong };
             AddLoop(previews.RunAsync, WatchedPart.Loop(previews.Progress, "ends previews"));
         }
 

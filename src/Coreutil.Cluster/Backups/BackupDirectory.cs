@@ -14,8 +14,8 @@ namespace Coreutil.Cluster.Backups;
 internal sealed partial class BackupDirectory(string path)
 {
     /// <summary>Returns the backup that a user means: the directory itself, or its newest backup.</summary>
-    /// <exception cref="BackupException">There is none.</exception>
-    public string FindNewest()
+    /// <exception cref="BackupException">There is none, or a wrong date hides which one is the newest.</exception>
+    public string FindNewest(DateTimeOffset now)
     {
         if (!Directory.Exists(path))
         {
@@ -23,7 +23,20 @@ internal sealed partial class BackupDirectory(string path)
             throw new BackupException($"cannot read the backup {path}: {cause}");
         }
 
-        return Backup.IsIn(path) ? path : NewestFirst().FirstOrDefault()
+        if (Backup.IsIn(path))
+        {
+            return path;
+        }
+
+        string[] all = [.. NewestFirst()];
+        string tomorrow = NameAt(now.AddDays(1));
+        string? present = Array.Find(all, backup => string.CompareOrdinal(Path.GetFileName(backup), tomorrow) < 0);
+        if (present is not null && present != all[0])
+        {
+            throw new BackupException($"{all[0]} has a date in the future, so {present} may be newer: name the one that you want");
+        }
+
+        return all.FirstOrDefault()
             ?? throw new BackupException($"{path} has no backup: name a directory that the command 'backup' has written");
     }
 
@@ -55,8 +68,7 @@ internal sealed partial class BackupDirectory(string path)
             Checksums.Write(folder.Path);
             PrivateFiles.Seal(folder.Path);
             Backup.Open(folder.Path);
-            string name = manifest.Time.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-            string finished = FileKinds.FreePath(Path.Combine(path, name));
+            string finished = FileKinds.FreePath(Path.Combine(path, NameAt(manifest.Time)));
             PrivateFiles.Move(unfinished, finished);
             return finished;
         }
@@ -115,6 +127,8 @@ internal sealed partial class BackupDirectory(string path)
             throw new BackupException($"cannot create the directory {path} ({cause}): name another one", failure);
         }
     }
+
+    private static string NameAt(DateTimeOffset time) => time.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
 
     private static string UnfinishedPrefix(string machine) => $".unfinished-{machine}.";
 

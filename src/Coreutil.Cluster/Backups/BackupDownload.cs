@@ -55,6 +55,7 @@ public sealed class BackupDownload(string file, string directory, Action<string>
         {
             [] => "no such backup",
             [_] => $"the damaged file {restic.DamagedSnapshot}*, which may be the newest backup",
+            _ when fitting.Any(one => one.Cluster is null) => "the backups of several clusters, or of one that went back to 0.5.0",
             _ => "the backups of several clusters",
         };
         var choices = newest.Select(one => $"\n  {OptionOf(one)}  {Describe(one)}");
@@ -67,7 +68,7 @@ public sealed class BackupDownload(string file, string directory, Action<string>
     }
 
     /// <summary>
-    /// Returns the newest snapshot of each cluster. Those of release 0.5.0 are told apart by their authorities, and give way to the later
+    /// Returns the newest snapshot of each cluster. Those of release 0.5.0 are told apart by their authorities, and give way only to later
     /// ones of the same cluster. A restored cluster has the authority of its ancestor, but may be a drill, so it displaces nothing.
     /// </summary>
     private static async Task<DataSnapshot[]> ListNewestAsync(Restic restic)
@@ -76,7 +77,8 @@ public sealed class BackupDownload(string file, string directory, Action<string>
         var newest = isTagged[true].DistinctBy(one => one.Cluster).ToList();
         DataSnapshot[] untagged = [.. isTagged[false].Take(MostUntagged).Union(isTagged[false].DistinctBy(one => one.Host))];
         var authorities = new HashSet<string>();
-        foreach (var one in untagged.Length == 0 ? [] : newest.FindAll(tagged => tagged.Ancestor is null).Concat(untagged))
+        var rivals = untagged.Length == 0 ? [] : newest.FindAll(tagged => tagged.Ancestor is null).Concat(untagged);
+        foreach (var one in rivals.OrderByDescending(rival => rival.Time).ToArray())
         {
             if (authorities.Add(await ReadAuthorityAsync(restic, one)) && one.Cluster is null)
             {

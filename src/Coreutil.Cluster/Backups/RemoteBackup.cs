@@ -15,6 +15,9 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
 {
     public const string Repository = "cluster";
 
+    /// <summary>The timer is daily.</summary>
+    private static readonly TimeSpan _longestGap = TimeSpan.FromDays(2);
+
     private readonly ClusterStore _store = new(machine.Files, machine.Member.RootSocket, time);
 
     public string ResticProgram { get; init; } = Restic.Name;
@@ -84,14 +87,16 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
             care = new(restic, proof.IsDamaged, "coreutil setup backup --repair");
             var files = new DirectoryInfo(local.Location).GetFiles("*", SearchOption.AllDirectories);
             long bytes = files.Sum(file => file.Length);
-            var planned = new DataSnapshot("", time.GetUtcNow(), Generation: 1, files.Length, bytes, TimeSpan.Zero);
+            var (generation, date) = restic.PlaceNext();
+            var planned = new DataSnapshot("", date, generation, files.Length, bytes, TimeSpan.Zero);
             var saved = await care.SaveAsync(() => restic.SaveAsync(planned, local.Location, ["."], rereads: true), Options);
 
             // The next backup may be a day away.
-            bool isProven = proof.Error is null && proof.Passed + StoreProof.Interval > time.GetUtcNow().AddDays(1);
+            var now = time.GetUtcNow();
+            bool isProven = proof.Error is null && proof.Passed <= now.AddDays(1) && proof.Passed + StoreProof.Interval > now.AddDays(1);
             string? fault = isProven || care.Result is not null ? care.Result?.Error : await care.ProveAsync();
             bool isWhole = fault is null && local.MissingUploads.Length == 0;
-            string? expiry = isWhole ? await restic.ExpireAsync(BackupSettings.DefaultKeep) : null;
+            string? expiry = isWhole ? await restic.ExpireAsync(BackupSettings.DefaultKeep, _longestGap) : null;
             string? warning = fault ?? await FindExposureAsync(secret) ?? expiry ?? restic.Access.Warning;
             return (local with { Snapshot = saved.Id, Cluster = saved.Cluster, Warning = warning }, care.Result);
         }

@@ -24,7 +24,7 @@ internal sealed class RestoreSteps(
     /// <summary>The caller then starts the daemons, and calls <see cref="Finish"/>.</summary>
     public async Task<RestorePlan> RunAsync(RestoreRequest request, CancellationToken cancel)
     {
-        string? backup = request.Directory is null ? null : new BackupDirectory(request.Directory).FindNewest();
+        string? backup = request.Directory is null ? null : new BackupDirectory(request.Directory).FindNewest(time.GetUtcNow());
         var plan = await ResumeAsync(backup, cancel) ?? await RestoreAsync(backup, request, cancel);
         if (machine.Files.Etcd is not null)
         {

@@ -13,6 +13,9 @@ public sealed record AlertFacts(
     /// <summary>The registry at this leader's last look. Null at its first one.</summary>
     public RegistrySnapshot? Earlier { get; init; }
 
+    /// <inheritdoc cref="ClockSurvey.Errors"/>
+    public IReadOnlyDictionary<string, TimeSpan>? ClockErrors { get; init; }
+
     /// <summary>Continues the known faults of a kind. A rule that cannot see at present must not report their end.</summary>
     public IEnumerable<Fault> Keep(AlertKind kind) =>
         Known.Where(alert => alert.Name == kind.Name).Select(alert => new Fault(alert, TimeSpan.FromSeconds(kind.DelaySeconds)));

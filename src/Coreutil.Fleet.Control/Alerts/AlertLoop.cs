@@ -24,6 +24,9 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
 
     public LoopProgress Progress { get; } = new();
 
+    /// <summary>Null in a simulation.</summary>
+    public ClockSurvey? Clocks { get; init; }
+
     private DateTimeOffset Now => ground.Time.GetUtcNow();
 
     public async Task RunAsync(CancellationToken cancel)
@@ -54,6 +57,7 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
             if (!isLeader())
             {
                 _term = null;
+                Clocks?.Forget();
             }
             else if (ground.Registry is { IsLive: true, Snapshot: { Epoch: not null, IsSettling: false } snapshot })
             {
@@ -69,7 +73,7 @@ public sealed partial class AlertLoop(AlertGround ground, EtcdSurvey members, Fu
     private async Task<Term> BeginTermAsync(CancellationToken cancel)
     {
         var store = new LedgerStore(ground.Keys, ground.Paths, ground.Time);
-        return new(store, new(await store.ReadAsync(cancel)), new(members, ground.Time));
+        return new(store, new(await store.ReadAsync(cancel)), new(members, Clocks, ground.Time));
     }
 
     private async Task PassAsync(Term term, RegistrySnapshot snapshot, CancellationToken cancel)

@@ -1,3 +1,4 @@
+using Coreutil.Core.Go;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
@@ -20,6 +21,7 @@ internal static class MachineFaults
         .. facts.Snapshot.Machines.Values.SelectMany(machine => FindInVitals(machine.Id, machine.Vitals, facts.NameOf(machine.Id))),
         .. facts.Snapshot.Machines.Values.SelectMany(machine => FindUnreachableServices(machine, facts)),
         .. FindMissing(facts),
+        .. facts.ClockErrors?.Select(clock => DescribeClock(clock.Key, clock.Value, facts)) ?? facts.Keep(AlertKind.ClockWrong),
         .. FindOldBackup(facts),
     ];
 
@@ -45,6 +47,14 @@ internal static class MachineFaults
         }
 
         return faults;
+    }
+
+    /// <summary>Whole minutes keep the text the same from one look to the next.</summary>
+    private static Fault DescribeClock(string id, TimeSpan error, AlertFacts facts)
+    {
+        string amount = GoDuration.Format(TimeSpan.FromMinutes(Math.Round(error.Duration().TotalMinutes)));
+        string cause = $"the clock of {facts.NameOf(id)} is {amount} {(error > TimeSpan.Zero ? "ahead of" : "behind")} the others";
+        return AlertKind.ClockWrong.Of(id, cause, "timedatectl set-ntp true");
     }
 
     /// <summary>True if a user has drained the machine, or its fleetd has ended in order and has asked the cluster to wait.</summary>

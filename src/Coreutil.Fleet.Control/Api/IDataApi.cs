@@ -50,7 +50,12 @@ public sealed record DataUser(string Unit, string? App = null)
 public sealed record DataChoice(string Unit, string? MachineId = null, bool IsEmpty = false, bool IsForced = false);
 
 /// <param name="Warnings">What the chosen copy may lack.</param>
-public sealed record DataChoiceResult(string[] Warnings);
+public sealed record DataChoiceResult(string[] Warnings)
+{
+    /// <summary>The unit's file excludes the chosen machine, so the unit gets there only after a deployment.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool NeedsNewFile { get; init; }
+}
 
 /// <param name="HasFiles">Null if the machine cannot tell.</param>
 public sealed record DataPresence(bool? HasFiles = null);

@@ -13,22 +13,40 @@ namespace Coreutil.Fleet.Api;
 /// machines delete the data, and the keeper of the certificates deletes those.
 /// </summary>
 /// <param name="record">Adds a change to the history.</param>
-public sealed class PreviewLoop(IRegistry registry, Func<bool> isLeader, Action<ClusterEvent> record, TimeProvider time)
+public sealed class PreviewLoop(
+    IRegistry registry, PreviewDeadlines deadlines, Func<bool> isLeader, Action<ClusterEvent> record, TimeProvider time)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
+
+    /// <summary>A machine that does not lead has no mirror, so it asks the store this often.</summary>
+    private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>A slow machine keeps the application's name only for this time, and an absent one keeps the record for the next.</summary>
     private static readonly TimeSpan _removalTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan _longestAbsence = TimeSpan.FromDays(365);
 
+    private long _checkedAt = time.GetTimestamp();
+    private object? _checkedPreviews;
+
     public LoopProgress Progress { get; } = new();
+
+    /// <summary>True while this machine's clock differs from those of the others.</summary>
+    public Func<bool> HasWrongClock { get; init; } = () => false;
 
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; await Task.Delay(_pause, time, cancel))
         {
             using var pass = Progress.BeginPass();
-            foreach (var preview in isLeader() && registry.IsLive ? registry.Snapshot.Previews.Values : [])
+            var previews = isLeader() && registry.IsLive ? registry.Snapshot.Previews : null;
+            bool hasNews = previews is not null && !ReferenceEquals(previews, _checkedPreviews);
+            if (hasNews || time.GetElapsedTime(_checkedAt) >= _checkInterval)
+            {
+                _checkedAt = time.GetTimestamp();
+                _checkedPreviews = await ExpectedFailure.TryAsync(CheckDeadlinesAsync(cancel)) ? previews : null;
+            }
+
+            foreach (var preview in previews?.Values ?? [])
             {
                 try
                 {
@@ -44,6 +62,15 @@ public sealed class PreviewLoop(IRegistry registry, Func<bool> isLeader, Action<
         }
     }
 
+    private async Task CheckDeadlinesAsync(CancellationToken cancel)
+    {
+        foreach (string app in await deadlines.CheckAsync(cancel))
+        {
+            string text = $"the store has gone back, so the end of the preview {app} is suspended";
+            record(new(time.GetUtcNow(), Unit: "", Machine: "", text, By: "expiry"));
+        }
+    }
+
     private async Task ContinueAsync(Preview preview, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         var now = time.GetUtcNow();
@@ -52,7 +79,7 @@ public sealed class PreviewLoop(IRegistry registry, Func<bool> isLeader, Action<
         {
             await registry.ChangePreviewAsync(preview, preview with { Hosts = own }, cancel);
         }
-        else if (preview.IsActive && PreviewRules.IsDue(preview, snapshot, now))
+        else if (preview.IsActive && deadlines.Confirms(preview) && !HasWrongClock() && PreviewRules.IsDue(preview, snapshot, now))
         {
             await new RegistryOperations(registry, _ => Task.FromResult(registry.Snapshot), time).BeginEndAsync(preview, cancel);
             record(new(now, Unit: "", Machine: "", $"destroy --app {preview.App}", By: "expiry"));

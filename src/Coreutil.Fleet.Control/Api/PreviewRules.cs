@@ -32,7 +32,8 @@ internal static class PreviewRules
         var hosts = HostsOf(scope.Proposal.Changed).Except(snapshot.Certificates.Keys)
             .Where(host => !snapshot.Secrets.ContainsKey(CertificateRules.SecretOf(host)));
         DateTimeOffset? deadline = request.Expire is null && preview.Deadline is null ? null : now + lifetime;
-        return preview with { Lifetime = lifetime, Deadline = deadline, Hosts = [.. preview.Hosts.Union(hosts)] };
+        int renewals = present is null ? 0 : present.Renewals + 1;
+        return preview with { Lifetime = lifetime, Deadline = deadline, Renewals = renewals, Hosts = [.. preview.Hosts.Union(hosts)] };
     }
 
     /// <summary>Returns what the deployment tells its user about the record.</summary>

@@ -43,7 +43,7 @@ public sealed partial class RegistryData(
         string? emptied = choice.IsEmpty ? await FindEmptiedAsync(choice.Unit, views, before, cancel) : null;
         var strays = choice.IsEmpty && emptied is null ? await FindStraysAsync(views, before, cancel) : [];
         var orders = await CarryOutAsync(Use, cancel);
-        return new([.. gaps, .. LostJobs.OfChoice(choice.Unit, views, orders.Chosen, before)]);
+        return new([.. gaps, .. LostJobs.OfChoice(choice.Unit, views, orders.Chosen, before)]) { NeedsNewFile = orders.NeedsNewFile };
 
         string? Use(DataOrders one) => one.Use(choice.Unit, choice.MachineId, choice.IsForced, strays, emptied);
     }

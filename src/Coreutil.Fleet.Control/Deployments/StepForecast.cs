@@ -78,7 +78,7 @@ internal sealed class StepForecast(ClusterState state)
             ChangeScheduled(changed, effect);
             if (hasFitted && changed.Requirements.IsSticky && FindObstacleAtHome(changed) is { } obstacle)
             {
-                effect.Misfit = $"{changed.Name} {Forecast.StickyMisfit(changed)}: {obstacle}";
+                effect.Misfit = Forecast.DescribeStickyMisfit(changed, _board.Machines[changed.TargetMachine!], obstacle);
             }
         }
 

@@ -20,6 +20,9 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
     /// <summary>The machine of the last choice, or null if the engine is to find one without a copy.</summary>
     public string? Chosen { get; private set; }
 
+    /// <summary>The unit of the last choice has a file that excludes the chosen machine, so it waits for another one.</summary>
+    public bool NeedsNewFile { get; private set; }
+
     /// <param name="machineId">Null: the unit begins anew.</param>
     /// <param name="strays">They become older copies, which an empty start avoids.</param>
     /// <param name="emptied">The machine whose copy has lost its files, so that the unit can begin anew right there.</param>
@@ -42,7 +45,8 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         }
 
         Chosen = machineId ?? emptied ?? FindEmptyStart(unit, views);
-        if (WhyStranded(unit, views, Chosen, strays) is { } stranded)
+        NeedsNewFile = isForced && state.Jobs.TryGetValue(unit, out var own) && AwaitsNewFile(own, machineId);
+        if (WhyStranded(unit, views, Chosen, strays, isForced) is { } stranded)
         {
             return stranded;
         }
@@ -185,7 +189,7 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
     }
 
     /// <summary>A unit must not lose its machine for a copy that it cannot reach.</summary>
-    private string? WhyStranded(string unit, DataView[] views, string? chosen, StrayCopy[] strays)
+    private string? WhyStranded(string unit, DataView[] views, string? chosen, StrayCopy[] strays, bool isForced)
     {
         var board = new Board(state);
         DataUse[] affected = [.. views.SelectMany(view => FindAffected(unit, view))];
@@ -193,9 +197,10 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         var blank = state.Machines.Keys.Except(affected.Select(use => use.Machine)).Except(strays.Select(one => one.Machine)).ToArray();
         foreach (var job in (chosen is null ? leaving.Prepend(unit) : leaving).Select(state.Jobs.GetValueOrDefault).OfType<Job>())
         {
-            if (chosen is not null && FindObstacle(job, chosen, board) is { } obstacle)
+            if (chosen is not null && !(isForced && AwaitsNewFile(job, chosen)) && FindObstacle(job, chosen, board) is { } obstacle)
             {
-                return $"{job.Name} cannot move to {Label(chosen)}: {obstacle}";
+                string steps = Excludes(job, chosen) ? $". {DataTexts.MoveWithNewFile(job.Name, DataTexts.ShortId(chosen))}" : "";
+                return $"{job.Name} cannot move to {Label(chosen)}: {obstacle}{steps}";
             }
 
             if (chosen is null && blank.All(id => FindObstacle(job, id, board) is not null))
@@ -209,6 +214,16 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
 
         return null;
     }
+
+    /// <summary>A deployment refuses a file that excludes the machine of the data, so the data of a stopped unit must go first.</summary>
+    private bool AwaitsNewFile(Job job, string? machineId)
+    {
+        bool isRunning = job.TargetState == TargetState.Launched && !job.HasRun;
+        return !isRunning && machineId is not null && state.TakesUnits(machineId) && Excludes(job, machineId);
+    }
+
+    private bool Excludes(Job job, string machineId) =>
+        state.Machines.TryGetValue(machineId, out var machine) && Forecast.IsExcludedByFile(job, machine);
 
     /// <summary>The job's peers move with it.</summary>
     private string? FindObstacle(Job job, string machineId, Board board)

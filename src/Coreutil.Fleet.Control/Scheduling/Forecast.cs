@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -8,7 +9,16 @@ internal static class Forecast
     /// <summary>A unit leaves in one pass and is placed in the next. There it may replace another unit.</summary>
     private const int MostPasses = 8;
 
-    public static string StickyMisfit(Job job) => $"has {job.Requirements.StickySetting} and would not fit its machine";
+    public static string DescribeStickyMisfit(Job job, MachineState machine, string obstacle)
+    {
+        bool mustTakeData = job.Requirements.IsStrict && IsExcludedByFile(job, machine);
+        string steps = mustTakeData ? $". {DataTexts.MoveWithNewFile(job.Name, "MACHINE")}" : "";
+        return $"{job.Name} has {job.Requirements.StickySetting} and would not fit its machine: {obstacle}{steps}";
+    }
+
+    /// <summary>True if the job's own choice of machines leaves this one out.</summary>
+    public static bool IsExcludedByFile(Job job, MachineState machine) =>
+        Placement.ChoosesOthers(job, machine) || !job.Requirements.IsMetBy(machine.Id);
 
     /// <summary>Describes the first loss, or returns null.</summary>
     public static string? FindLoss(ClusterState present, ClusterState planned)
@@ -27,15 +37,15 @@ internal static class Forecast
             let loss = job switch
             {
                 { IsGlobal: true } when Placement.FindMismatch(job, machine, []) is not null && !boardAfter.MachinesOf(job).Any() =>
-                    "would have no machine",
+                    $"{job.Name} would have no machine: {obstacle}",
                 { IsGlobal: true } when Placement.ChoosesOthers(job, machine) => null,
-                { IsGlobal: true } => $"would lose Machine({machine.Id})",
-                { Requirements.IsSticky: true } => StickyMisfit(job),
-                { TargetMachine: null } => "would have no machine",
+                { IsGlobal: true } => $"{job.Name} would lose Machine({machine.Id}): {obstacle}",
+                { Requirements.IsSticky: true } => DescribeStickyMisfit(job, machine, obstacle),
+                { TargetMachine: null } => $"{job.Name} would have no machine: {obstacle}",
                 _ => null,
             }
             where loss is not null
-            select $"{job.Name} {loss}: {obstacle}").FirstOrDefault();
+            select loss).FirstOrDefault();
     }
 
     /// <summary>Returns the cluster once the engine has nothing more to decide.</summary>

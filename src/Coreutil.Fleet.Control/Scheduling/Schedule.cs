@@ -112,13 +112,15 @@ public static class Schedule
     }
 
     /// <summary>Returns the machine that a job without one gets, or null if none fits.</summary>
-    internal static MachineState? Choose(Job job, ClusterState state, Board board)
+    /// <param name="isAllowed">A further condition for the machine.</param>
+    internal static MachineState? Choose(Job job, ClusterState state, Board board, Func<MachineState, bool>? isAllowed = null)
     {
         var data = new DataPull(job, state, board);
-        return FindFirst([.. FindOriginal(job, state), .. data.Wishes, .. FindPrepared(job, state)], state, Fits)
+        return ComingOwners.ChooseFor(job, state, board, Fits)
+            ?? FindFirst([.. FindOriginal(job, state), .. data.Wishes, .. FindPrepared(job, state)], state, Fits)
             ?? data.ChooseOther(board, Fits);
 
-        bool Fits(MachineState machine) => FindObstacle(job, machine, state, board, data) is null;
+        bool Fits(MachineState machine) => FindObstacle(job, machine, state, board, data) is null && isAllowed?.Invoke(machine) != false;
     }
 
     /// <summary>Returns null unless strict data leaves the job no machine.</summary>
@@ -326,6 +328,11 @@ public static class Schedule
         if (FindFirst(FindOriginal(job, state), state, Fits) is { } beside)
         {
             return new(job.Name, beside.Id, $"it stands in for {job.Requirements.StandsFor}");
+        }
+
+        if (ComingOwners.ChooseFor(job, state, board, Fits) is { } ofService)
+        {
+            return new(job.Name, ofService.Id, "the service with its data will run there");
         }
 
         if (FindFirst(data.Wishes, state, Fits) is { } home)

@@ -42,6 +42,11 @@ public static class DataTexts
 
     public static string Use(string unit, string machineId) => Hint.Of("data use", unit, ShortId(machineId));
 
+    /// <summary>A sentence with the steps to a machine that the unit's present file excludes.</summary>
+    public static string MoveWithNewFile(string unit, string machine) =>
+        $"To move it with a new file, run {Hint.Of("stop", unit)}, copy its files, run {Hint.Of("data use --force", unit, machine)}, "
+        + "deploy that file, and start the unit";
+
     public static string ShortId(string machineId) => machineId[..Math.Min(machineId.Length, ShortIdLength)];
 
     public static DataWait Waits(Job job, DataView view, string obstacle, ClusterState state) =>

@@ -62,6 +62,12 @@ internal static class DataCommand
                 await session.Context.Error.WriteLineAsync($"WARNING: {warning}");
             }
 
+            if (made.NeedsNewFile)
+            {
+                await session.Context.Out.WriteLineAsync("Its present file excludes that machine: deploy the new one, and start the unit.");
+                return ExitCode.Success;
+            }
+
             // A failure from before the choice is no result of the start that follows it.
             UnitStateEntry[] ended = [.. before.Where(state => state.Activity.IsDown())];
             return await WaitAsync(api, session.Context, unit, ended, wait.Read(parsed), cancel) ? ExitCode.Success : ExitCode.Failure;

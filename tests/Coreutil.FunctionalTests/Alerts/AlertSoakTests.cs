@@ -98,7 +98,7 @@ public sealed class AlertSoakTests
             "AlertsNotDelivered", "CertificateMissing", "ConnectIsBlocked", "EtcdDiskIsFull", "EtcdHasAlarm", "EtcdMembersUnknown",
             "FleetClusterDown", "FleetRegistryUnreachable", "FleetTimerOverdue", "FleetUnitHasWarning", "FleetUnitUnhealthy",
             "FleetNoPrimary", "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
-            "DaemonRestarted", "FleetMachineStalled", "FleetPrimaryChanged", "LinkIsDown", "ServiceUnreachable",
+            "DaemonRestarted", "FleetMachineStalled", "FleetPrimaryChanged", "LinkIsDown", "ServiceUnreachable", "ClockIsWrong",
         ];
         Assert.Empty(Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Except(ofOtherTests));
     }

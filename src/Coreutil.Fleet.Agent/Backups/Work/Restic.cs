@@ -110,10 +110,12 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     }
 
     /// <summary>Removes this cluster's expired snapshots. Returns a warning if that fails, because the backup itself is good.</summary>
-    /// <param name="overrides">The time also counts for the snapshots that were made with a longer one.</param>
-    public async Task<string?> ExpireAsync(TimeSpan keep, bool overrides = false)
+    /// <param name="longestGap">See <see cref="SnapshotList.FindExpired"/>.</param>
+    /// <param name="overrides">A user has asked for it, so only <paramref name="keep"/> and the date count.</param>
+    public async Task<string?> ExpireAsync(TimeSpan keep, TimeSpan? longestGap = null, bool overrides = false)
     {
-        var expired = SnapshotList.FindExpired([.. Snapshots!.Where(Owner.Owns)], time.GetUtcNow(), keep, overrides);
+        DataSnapshot[] own = [.. Snapshots!.Where(Owner.Owns)];
+        var expired = SnapshotList.FindExpired(own, time.GetUtcNow(), keep, overrides, overrides ? null : longestGap);
         if (expired.Length == 0 || await ForgetAsync([.. expired.Select(snapshot => snapshot.Id)], "--prune") is not { } error)
         {
             return null;
@@ -122,6 +124,13 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         return Errors.RefusesDeletion
             ? $"the expired snapshots stay, because {error}: let the login delete, or give a unit BackupKeep={BackupSettings.Infinity}"
             : $"the expired snapshots stay until the next backup: {error}";
+    }
+
+    /// <summary>Returns the generation and the time of the next snapshot in a repository whose data has no copies on machines.</summary>
+    public (int Generation, DateTimeOffset Time) PlaceNext()
+    {
+        var newest = Array.Find(Snapshots!, Owner.Owns);
+        return SnapshotList.PlaceAfter(newest, newest?.Generation ?? 1, time.GetUtcNow());
     }
 
     public Task<string> ReadAsync(DataSnapshot snapshot, string file) =>

@@ -44,11 +44,8 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         // The store is asked first, so that no unit pauses in vain.
         var newest = (await restic.OpenAsync(_task.MayCreate, creator: ForcedBackup)).FirstOrDefault();
         var tallies = await CountAsync(order.Paths, newest);
-        int generation = await MarkAsync(newest, tallies.Sum(tally => tally.Bytes));
-
-        // A clock that was set back must not hide the new snapshot behind its predecessor.
+        var planned = await MarkAsync(newest, tallies.Sum(tally => tally.Bytes));
         var now = time.GetUtcNow();
-        var planned = new DataSnapshot("", newest?.Time >= now ? newest.Time.AddTicks(1) : now, generation, 0, 0, TimeSpan.Zero);
         bool needsStillFiles = _task.Action == DataAction.FinalBackup || _task.Pause > TimeSpan.Zero;
         bool copies = _task.Action == DataAction.Backup && needsStillFiles && HasRoomForCopy(tallies);
         var saved = copies ? await SaveCopyAsync(planned) : await UploadAsync(planned, folder.Location, order.Paths, tallies);
@@ -89,7 +86,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
 
         string? warning = Care.IsDamaged
             ? $"no snapshot expires while the repository is damaged: see {Hint.Of("data list", _task.Unit)}"
-            : await restic.ExpireAsync(_task.Keep, _task.Options.Expires);
+            : await restic.ExpireAsync(_task.Keep, _task.LongestGap, _task.Options.Expires);
         return warning is not null && _task.Options.Expires ? throw new IOException(warning) : warning;
     }
 
@@ -123,8 +120,8 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         throw new DataFaultException(DataFault.NoFiles, $"{string.Join(" and ", _task.Data)} is empty: {advice}");
     }
 
-    /// <summary>Returns the generation of this copy. The mark comes before the snapshot, which would otherwise look foreign.</summary>
-    private async Task<int> MarkAsync(DataSnapshot? newest, long bytes)
+    /// <summary>Returns the next snapshot with its generation and time. The mark comes first, or that would look foreign.</summary>
+    private async Task<DataSnapshot> MarkAsync(DataSnapshot? newest, long bytes)
     {
         var present = _task.Data.Zip(order.Paths).ToDictionary(pair => pair.First, pair => PlaceIdentity.Of(pair.Second));
         var mark = CopyMark.Find(order);
@@ -146,9 +143,10 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
             generation = _task.IsForced ? newest!.Generation + 1 : throw new IOException($"{reason}: {Advice}");
         }
 
+        (generation, var date) = SnapshotList.PlaceAfter(newest, generation, time.GetUtcNow());
         var marks = present.ToDictionary(place => place.Key, place => $"{place.Value}");
         new CopyMark(generation, marks, restic.Owner.Cluster).Write(CopyMark.PathOf(order));
-        return generation;
+        return new("", date, generation, 0, 0, TimeSpan.Zero);
     }
 
     /// <summary>An emptied directory keeps its identity. The dumps and uploads of a unit without a pause may all come and go.</summary>
@@ -211,7 +209,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
             catch (IOException) when (!Care.IsDamaged && restic.IsFull)
             {
                 // A full store would otherwise stay full. The prune also removes what this attempt has written.
-                await restic.ExpireAsync(_task.Keep, _task.Options.Expires);
+                await restic.ExpireAsync(_task.Keep, _task.LongestGap, _task.Options.Expires);
                 await restic.TryAsync("prune");
                 throw;
             }

@@ -70,6 +70,12 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
                 + $"take the one of {TimeText.Timestamp(newest.Time)} with --snapshot {newest.Id}");
         }
 
+        if (newest is not null && FindRival(task, all, newest) is { } rival)
+        {
+            throw new IOException(
+                $"release 0.5.0 has made a later snapshot, which names no cluster, so choose one: {Offer(rival)}, or {Offer(newest)}");
+        }
+
         if (newest is null && own.Foreign is [_, ..])
         {
             throw new NoSnapshotException(
@@ -79,6 +85,19 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
 
         string advice = task.Options.Cluster is null ? $"run {Hint.Of("data backup", unit)}" : "no other cluster has made one";
         return newest ?? throw new NoSnapshotException($"{unit} has no snapshot: {advice}");
+
+        string Offer(DataSnapshot one) => $"--snapshot {one.Id} (on {one.Host} at {TimeText.Timestamp(one.Time)})";
+    }
+
+    /// <summary>
+    /// Returns a later snapshot that may be ours. A cluster knows its own ones without a tag, but a restored one does not know those that
+    /// its ancestor has made after the backup.
+    /// </summary>
+    private static DataSnapshot? FindRival(DataTask task, DataSnapshot[] all, DataSnapshot chosen)
+    {
+        bool isRecovery = task.Owner.Lineage.Length > 1 && chosen.Cluster is not null && chosen.Cluster != task.Owner.Cluster;
+        bool isDefault = task is { Action: not DataAction.Verify, Options.Cluster: null };
+        return isRecovery && isDefault ? all.Where(one => one.Cluster is null && one.Time > chosen.Time).MaxBy(one => one.Time) : null;
     }
 
     private static string ListForeign(Restic own) =>

@@ -15,6 +15,8 @@ internal static class SnapshotList
     /// <summary>A clock that is far ahead must not leave only one snapshot.</summary>
     private const int FewestKept = 3;
 
+    private static readonly TimeSpan _smallClockError = TimeSpan.FromHours(1);
+
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortId)];
 
     /// <param name="isGuest">Hides the snapshot from another cluster with release 0.5.0, which would restore and expire it.</param>
@@ -45,19 +47,51 @@ internal static class SnapshotList
         }
     }
 
-    /// <summary>A snapshot stays until its successor is old too, so the last one before a restore or a gap gets its whole time.</summary>
+    /// <summary>
+    /// A snapshot stays until its successor is old too, so the last one before a restore or a gap gets its whole time.
+    /// <para>
+    /// A date that has jumped ahead looks like a long gap between two snapshots. So the age must also be there without such gaps.
+    /// </para>
+    /// </summary>
     /// <param name="overrides">False: the longer of <paramref name="keep"/> and the snapshot's own time counts.</param>
-    public static DataSnapshot[] FindExpired(DataSnapshot[] newestFirst, DateTimeOffset now, TimeSpan keep, bool overrides = false)
+    /// <param name="longestGap">The longest one that counts. Null: the date alone decides.</param>
+    public static DataSnapshot[] FindExpired(
+        DataSnapshot[] newestFirst, DateTimeOffset now, TimeSpan keep, bool overrides = false, TimeSpan? longestGap = null)
     {
         // The first snapshot after an upgrade tells the time with which the earlier ones were made.
         var ofUntagged = Array.FindLast(newestFirst, snapshot => snapshot.Keep is not null)?.Keep ?? keep;
-        return [.. newestFirst.Where((one, index) => index >= FewestKept && HasExpired(one, successor: newestFirst[index - 1]))];
-
-        bool HasExpired(DataSnapshot one, DataSnapshot successor)
+        List<DataSnapshot> expired = [];
+        var provenAge = TimeSpan.Zero;
+        for (int index = 1; index < newestFirst.Length; index++)
         {
+            var (one, successor) = (newestFirst[index], newestFirst[index - 1]);
+            var gap = (index == 1 ? now : newestFirst[index - 2].Time) - successor.Time;
+            provenAge += gap > TimeSpan.Zero && gap <= longestGap ? gap : TimeSpan.Zero;
+
+            // A snapshot with a date in the future has only its proven age.
             var age = now - (one.Time > successor.Time ? one.Time : successor.Time);
-            return age > keep && (overrides || age > (one.Keep ?? ofUntagged));
+            age = longestGap is not null && (age < TimeSpan.Zero || provenAge < age) ? provenAge : age;
+            if (index >= FewestKept && age > keep && (overrides || age > (one.Keep ?? ofUntagged)))
+            {
+                expired.Add(one);
+            }
         }
+
+        return [.. expired];
+    }
+
+    /// <summary>Returns a generation and a time that put a new snapshot before the newest one, whatever date that has got.</summary>
+    /// <param name="generation">That of the copy.</param>
+    public static (int Generation, DateTimeOffset Time) PlaceAfter(DataSnapshot? newest, int generation, DateTimeOffset now)
+    {
+        if (newest is null || newest.Time < now)
+        {
+            return (generation, now);
+        }
+
+        // After a wrong date, all later snapshots would otherwise have that one too.
+        bool isFarAhead = newest.Time - now > _smallClockError;
+        return isFarAhead ? (Math.Max(generation, newest.Generation + 1), now) : (generation, newest.Time.AddTicks(1));
     }
 
     private static DataSnapshot? Read(JsonElement snapshot)

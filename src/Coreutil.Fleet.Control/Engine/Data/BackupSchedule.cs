@@ -47,7 +47,7 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
         }
 
         // A new value may name an empty store, or have a wrong password. That must not show only at the next time of the calendar.
-        var record = stored with { Identity = _identities.Of(job) };
+        var record = BackupTimes.WithoutFuture(stored, now) with { Identity = _identities.Of(job) };
         bool isUntried = record.Secret is null || record.Secret != findSecret(job.Application.Backup!.Secret);
         if (record.OwedSince is null && BackupTimes.IsScheduled(job) && (isUntried || _identities.FindPredecessor(job) is not null))
         {

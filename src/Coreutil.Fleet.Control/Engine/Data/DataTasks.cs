@@ -111,6 +111,7 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
             Secret = settings.Secret,
             Pause = settings.Pause,
             Keep = settings.Keep,
+            LongestGap = record.LastSuccess is { } last ? BackupTimes.FindLongestGap(settings, last) : TimeSpan.Zero,
             IsForced = isForced,
             MayCreate = isForced || record.Secret != findSecret(settings.Secret),
             UnitHash = job.Unit.Hash,

@@ -63,6 +63,9 @@ public sealed record DataTask(string Id, DataAction Action, string Unit, string[
 
     public TimeSpan Keep { get; init; }
 
+    /// <summary>A longer time between two snapshots does not count towards <see cref="Keep"/>. Null before 0.7.0.</summary>
+    public TimeSpan? LongestGap { get; init; }
+
     /// <summary>A user has declared the present files to be the unit's data.</summary>
     public bool IsForced { get; init; }
 

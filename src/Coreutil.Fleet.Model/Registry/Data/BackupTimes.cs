@@ -9,6 +9,11 @@ public static class BackupTimes
 {
     private const int LongestRetryMinutes = 60;
 
+    /// <summary>Enough to meet the weekend of a calendar for office hours.</summary>
+    private const int SampledBackups = 64;
+
+    private static readonly TimeSpan _gapWithoutCalendar = TimeSpan.FromDays(2);
+
     /// <summary>The backups of a machine take turns, and an upload takes its time.</summary>
     private static readonly TimeSpan _grace = TimeSpan.FromHours(2);
 
@@ -16,6 +21,45 @@ public static class BackupTimes
     private static readonly TimeSpan _firstFileGrace = TimeSpan.FromDays(1);
 
     private static readonly TimeSpan _firstProofDelay = TimeSpan.FromMinutes(30);
+
+    /// <summary>The leaders' clocks may differ by this much without a further backup.</summary>
+    private static readonly TimeSpan _clockTolerance = TimeSpan.FromMinutes(5);
+
+    /// <summary>Drops the times that a clock has recorded while it was ahead, which would put all backups off until then.</summary>
+    public static BackupRecord WithoutFuture(BackupRecord record, DateTimeOffset now)
+    {
+        if (IsAhead(record.OwedSince ?? record.LastSuccess))
+        {
+            record = record with { OwedSince = now };
+        }
+
+        if (IsAhead(record.LastRun))
+        {
+            record = record with { LastRun = now.AddMinutes(-1) };
+        }
+
+        if (IsAhead(record.Proof.Passed) || IsAhead(record.Proof.Failed))
+        {
+            record = record with { Proof = record.Proof with { Passed = null, Failed = record.Proof.Failed is null ? null : now } };
+        }
+
+        return record;
+
+        bool IsAhead(DateTimeOffset? time) => time > now + _clockTolerance;
+    }
+
+    /// <summary>Returns the longest time between two snapshots that the calendar explains.</summary>
+    public static TimeSpan FindLongestGap(BackupSettings settings, DateTimeOffset from)
+    {
+        var longest = TimeSpan.Zero;
+        for (int count = 0; count < SampledBackups && settings.Calendar.Next(from) is { } next; count++, from = next)
+        {
+            longest = next - from > longest ? next - from : longest;
+        }
+
+        // A backup may wait for its turn, or be repeated.
+        return longest == TimeSpan.Zero ? _gapWithoutCalendar : longest * 2;
+    }
 
     public static bool IsScheduled(Job job) =>
         job is { Application.Backup: not null, IsExtra: false, TargetState: not TargetState.Inactive } && !UnitName.IsTemplate(job.Name);

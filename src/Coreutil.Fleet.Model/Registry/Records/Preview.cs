@@ -14,6 +14,10 @@ namespace Coreutil.Fleet.Registry.Records;
 public sealed record Preview(
     string Id, string App, TimeSpan Lifetime, string[] Hosts, string[] EarlierData, DateTimeOffset? Deadline = null)
 {
+    /// <summary>Counts the deployments after the first one, so a machine can tell an old record from a new one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Renewals { get; init; }
+
     /// <summary>When its removal has begun. Nothing takes that back.</summary>
     public DateTimeOffset? Ended { get; init; }
 

@@ -58,6 +58,15 @@ internal sealed class MachineForwarder : IDisposable
         return await reply.Content.ReadAsByteArrayAsync(cancel);
     }
 
+    /// <summary>Returns the date of another machine in whole seconds, which each response of any release has.</summary>
+    /// <exception cref="HttpRequestException">The machine does not answer.</exception>
+    public async Task<DateTimeOffset?> ReadDateAsync(MachineState machine, CancellationToken cancel)
+    {
+        using var request = new HttpRequestMessage();
+        using var reply = await SendAsync(machine, "/fleet/v1/x-clock", request, cancel);
+        return reply.Headers.Date;
+    }
+
     /// <summary>Sends JSON to another machine, and returns its answer.</summary>
     /// <exception cref="HttpRequestException">The machine does not answer, or refuses.</exception>
     public async Task<JsonDocument> PostAsync(MachineState machine, string path, byte[] json, CancellationToken cancel)

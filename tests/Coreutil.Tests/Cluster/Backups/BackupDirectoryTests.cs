@@ -27,6 +27,18 @@ public sealed class BackupDirectoryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_backup_from_the_future_does_not_hide_the_later_ones()
+    {
+        string ahead = await AddAsync(day: 365);
+        string later = await AddAsync(day: 1);
+
+        var refusal = Assert.Throws<BackupException>(() => Backups.FindNewest(_first.AddDays(2)));
+
+        Assert.Matches($"^{ahead} has a date in the future, so {later} may be newer", refusal.Message);
+        Assert.Equal(ahead, Backups.FindNewest(_first.AddDays(366)));
+    }
+
+    [Fact]
     public async Task The_newest_backup_is_found_also_among_those_of_one_second()
     {
         await AddAsync(day: 0);
@@ -36,7 +48,7 @@ public sealed class BackupDirectoryTests : IDisposable
             last = await AddAsync(day: 1);
         }
 
-        Assert.Equal((last, last), (Backups.FindNewest(), new BackupDirectory(last).FindNewest()));
+        Assert.Equal((last, last), (Backups.FindNewest(default), new BackupDirectory(last).FindNewest(default)));
         Assert.EndsWith("/20260102T030000Z-10", last, StringComparison.Ordinal);
     }
 

@@ -30,6 +30,15 @@ public sealed class BackupDownloadTests : IDisposable
     }
 
     [Fact]
+    public async Task The_later_backups_of_a_cluster_that_went_back_are_not_passed_over()
+    {
+        _vault.Lists(Snapshot(1), Snapshot(2) with { Cluster = "a" }, Snapshot(3), Snapshot(4));
+
+        await RefusesAsync("went back to 0.5.0.*\n  --cluster a .*\n  --snapshot 00000004 ");
+        Assert.Equal("00000004", await FetchAsync(snapshot: "00000004"));
+    }
+
+    [Fact]
     public async Task A_drill_never_passes_for_its_original()
     {
         _vault.Lists(Snapshot(1) with { Cluster = "a" }, Snapshot(2) with { Cluster = "b", Ancestor = "a" });

@@ -36,6 +36,20 @@ public sealed class RestoringTests : IDisposable
         Assert.Equal(taken, (await ReadAsync(_check with { Snapshot = named })).Snapshot!.Id);
 
     [Fact]
+    public async Task A_recovery_does_not_pass_over_a_later_snapshot_without_a_cluster()
+    {
+        using var store = new ScriptedRestic(owner: new(["new", "old"]));
+        var recovery = _download with { Owner = store.Restic.Owner };
+        store.Lists(Snapshot(1), Snapshot(2) with { Cluster = "old" });
+        Assert.Equal("00000002", (await SnapshotChoice.MakeAsync(recovery, store.Restic)).Snapshot.Id);
+
+        store.Lists(Snapshot(2) with { Cluster = "old" }, Snapshot(3), Snapshot(4));
+
+        await FailsAsync(SnapshotChoice.MakeAsync(recovery, store.Restic), "--snapshot 00000004 .*, or --snapshot 00000002 ");
+        Assert.Equal("00000004", (await SnapshotChoice.MakeAsync(recovery with { Snapshot = "00000004" }, store.Restic)).Snapshot.Id);
+    }
+
+    [Fact]
     public async Task No_other_snapshot_takes_the_place_of_a_missing_one() =>
         await FailsAsync(ReadAsync(_download with { Snapshot = "00000003" }), "has no snapshot 00000003");
 

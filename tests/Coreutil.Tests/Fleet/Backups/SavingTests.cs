@@ -99,13 +99,21 @@ public sealed class SavingTests : IDisposable
         Assert.Equal(2, (await SaveAsync(_live with { IsForced = true })).Snapshot!.Generation);
     }
 
-    [Fact]
-    public async Task A_snapshot_is_the_newest_also_after_the_clock_was_set_back()
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(365 * 24 * 60, 2)]
+    public async Task A_snapshot_is_the_newest_also_after_the_clock_was_set_back(int minutes, int generation)
     {
-        var future = Snapshot(day: 50_000);
+        var now = _store.Time.GetUtcNow();
+        var future = Snapshot(day: 1) with { Time = now.AddMinutes(minutes) };
         Continue(future);
 
-        Assert.True((await SaveAsync(_live)).Snapshot!.Time > future.Time);
+        var saved = (await SaveAsync(_live)).Snapshot!;
+
+        Assert.Equal(saved, _store.Restic.Snapshots!.MaxBy(one => (one.Generation, one.Time)));
+        Assert.Equal(generation, saved.Generation);
+        Assert.InRange(saved.Time, now, now.AddMinutes(2));
+        Assert.Equal(generation, CopyMark.Find(_store.OrderOf(_live))!.Generation);
     }
 
     [Theory]

@@ -43,6 +43,22 @@ public sealed class SnapshotRulesTests
         Assert.Equal(own, SnapshotList.Parse($$"""[{{string.Join(',', listed)}},{"id":"byhand"}]"""));
     }
 
+    [Theory]
+    [InlineData("12 11 10 9 8 7 6 5 4 3", "6 5 4 3")]
+    [InlineData("377 11 10 9 8 7 6 5 4 3", "5 4 3")]
+    [InlineData("379 378 377 11 10 9 8 7 6", "7 6")]
+    [InlineData("13 12 377 11 10 9 8 7 6", "6")]
+    [InlineData("18 17 16 15 14 13 12 377 11", "12 377 11")]
+    public void A_date_that_has_jumped_ahead_ages_no_snapshot(string daysNewestFirst, string expired)
+    {
+        DataSnapshot[] all = [.. daysNewestFirst.Split(' ').Select(day => Snapshot(1, int.Parse(day, null)))];
+
+        var found = SnapshotList.FindExpired(all, all[0].Time, keep: TimeSpan.FromDays(4.5), longestGap: TimeSpan.FromDays(2));
+
+        var days = found.Select(one => (one.Time - DateTimeOffset.UnixEpoch).Days);
+        Assert.Equal(expired, string.Join(' ', days));
+    }
+
     [Fact]
     public void The_three_newest_snapshots_stay_and_the_others_until_their_successor_is_old_enough()
     {

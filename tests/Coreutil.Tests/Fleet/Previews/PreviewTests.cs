@@ -2,6 +2,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Recovery;
+using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
@@ -15,18 +16,14 @@ public sealed class PreviewTests : IDisposable
     private readonly ScriptedFleet _fleet = new();
     private readonly CancellationTokenSource _end = new();
     private readonly List<ClusterEvent> _changes = [];
+    private readonly string _notes;
+    private CancellationTokenSource _loop = null!;
+    private bool _hasWrongClock;
 
     public PreviewTests()
     {
-        var fleetd = _fleet.Machines[0].Fleetd!;
-        _fleet.Do(() => _ = new PreviewLoop(fleetd.Registry, Lead, _changes.Add, _fleet.Time).RunAsync(_end.Token));
-
-        // Like an engine, it keeps its mirror running.
-        bool Lead()
-        {
-            fleetd.Mirror.Want();
-            return true;
-        }
+        _notes = _fleet.Write("deadlines", "");
+        StartLoop();
     }
 
     private bool Exists => _fleet.Registry.Jobs.ContainsKey("pr-db.service");
@@ -34,6 +31,7 @@ public sealed class PreviewTests : IDisposable
     public void Dispose()
     {
         _fleet.Do(_end.Cancel);
+        _loop.Dispose();
         _end.Dispose();
         _fleet.Dispose();
     }
@@ -177,6 +175,96 @@ public sealed class PreviewTests : IDisposable
         _fleet.Pass(40);
 
         Assert.False(Exists);
+    }
+
+    [Theory]
+    [InlineData("72h", false)]
+    [InlineData("72h", true)]
+    [InlineData("never", false)]
+    [InlineData("never", true)]
+    public void A_store_that_any_tool_has_taken_back_ends_no_preview(string renewal, bool restartsFleetd)
+    {
+        _fleet.Type(Deploy("--expire 50s"));
+        var old = _fleet.Registry.FindPreview("pr")!;
+        _fleet.Type(Deploy($"--expire {renewal}"));
+        _fleet.Pass(60);
+        if (restartsFleetd)
+        {
+            RestartLoop();
+        }
+
+        _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.Preview(old.Id), OperationJson.WritePreview(old), new(), cancel));
+        _fleet.Pass(120);
+
+        Assert.True(Exists);
+        _fleet.Type("apps").Says("suspended");
+        Assert.Contains("the store has gone back", Assert.Single(_changes).Text, StringComparison.Ordinal);
+        _fleet.Type(Deploy("--expire 10s"));
+        _fleet.Until(() => !Exists);
+    }
+
+    [Fact]
+    public void A_shorter_time_is_no_old_record()
+    {
+        _fleet.Type(Deploy("--expire 72h"));
+        _fleet.Type(Deploy("--expire 20s"));
+        _fleet.Pass(40);
+
+        Assert.False(Exists);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_date_that_jumps_ahead_ends_no_preview_before_its_time(bool restartsFleetd)
+    {
+        _fleet.Type(Deploy("--expire 5m"));
+        _fleet.DateError = TimeSpan.FromMinutes(20);
+        if (restartsFleetd)
+        {
+            RestartLoop();
+        }
+
+        _fleet.Pass(240);
+        Assert.True(Exists);
+
+        _fleet.Pass(90);
+        Assert.False(Exists);
+    }
+
+    [Fact]
+    public void A_leader_with_a_wrong_clock_ends_no_preview()
+    {
+        _hasWrongClock = true;
+        _fleet.Type(Deploy("--expire 10s"));
+        _fleet.Pass(40);
+        Assert.True(Exists);
+
+        _hasWrongClock = false;
+        _fleet.Until(() => !Exists);
+    }
+
+    private void RestartLoop()
+    {
+        _fleet.Do(_loop.Cancel);
+        _loop.Dispose();
+        StartLoop();
+    }
+
+    private void StartLoop()
+    {
+        var fleetd = _fleet.Machines[0].Fleetd!;
+        var deadlines = new PreviewDeadlines(fleetd.Registry, _fleet.Store, _fleet.Paths, _notes, _fleet.Time);
+        var loop = new PreviewLoop(fleetd.Registry, deadlines, Lead, _changes.Add, _fleet.Time) { HasWrongClock = () => _hasWrongClock };
+        _loop = CancellationTokenSource.CreateLinkedTokenSource(_end.Token);
+        _fleet.Do(() => _ = loop.RunAsync(_loop.Token));
+
+        // Like an engine, it keeps its mirror running.
+        bool Lead()
+        {
+            fleetd.Mirror.Want();
+            return true;
+        }
     }
 
     private string Deploy(string options, string program = "db", string demands = "") =>

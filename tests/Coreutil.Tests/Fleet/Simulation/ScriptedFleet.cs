@@ -79,6 +79,9 @@ internal sealed class ScriptedFleet : IDisposable
 
     public TimeProvider Time => _time;
 
+    /// <inheritdoc cref="SteppedTime.DateError"/>
+    public TimeSpan DateError { get => _time.DateError; set => _time.DateError = value; }
+
     public DateTimeOffset Now => _time.GetUtcNow();
 
     /// <summary>The lowest number of running units since the last call of <see cref="Start"/>.</summary>

@@ -28,6 +28,23 @@ public sealed class BackupScheduleTests
     }
 
     [Fact]
+    public void Backups_go_on_after_a_date_that_was_ahead()
+    {
+        using var fleet = BackupFleet.Start("BackupCalendar=*:0/5");
+        var record = fleet.Record();
+        var ahead = fleet.Now.AddYears(1);
+        var wrong = record with { LastSuccess = ahead, LastRun = ahead, Proof = new() { Passed = ahead } };
+        fleet.Do(cancel => fleet.User.ChangeBackupAsync(wrong, cancel));
+
+        fleet.Pass(90);
+
+        Assert.True(fleet.Vault.Saved.Count > 1);
+        Assert.InRange(fleet.Record().LastSuccess!.Value, fleet.Now.AddSeconds(-90), fleet.Now);
+        Assert.Null(fleet.Record().Proof.Passed);
+        Assert.Equal(TimeSpan.FromMinutes(10), fleet.Vault.Tasks.Last(task => task.Action == DataAction.Backup).LongestGap);
+    }
+
+    [Fact]
     public void An_empty_directory_is_a_failure_only_after_the_first_snapshot()
     {
         using var fleet = BackupFleet.Start();

@@ -29,6 +29,25 @@ public sealed class StrictDataTests : IDisposable
     }
 
     [Fact]
+    public void A_strict_unit_follows_its_copied_files_to_the_machine_of_a_new_file()
+    {
+        _fleet.Machines[1].Metadata = _fleet.Machines[1].Metadata.Add("disk", "old");
+        _fleet.Machines[2].Metadata = _fleet.Machines[2].Metadata.Add("disk", "new");
+        _fleet.Pass(30);
+        _fleet.Type($"deploy {_fleet.Write("db.service", Service("Sticky=strict\nMachineMetadata=disk=old"))}");
+        string deploy = $"deploy {_fleet.Write("db.service", Service("Sticky=strict\nMachineMetadata=disk=new"))}";
+
+        _fleet.Fails(deploy, "run 'fleetctl stop db.service', copy its files, run 'fleetctl data use --force db.service MACHINE'");
+        _fleet.Fails("data use --force db m3", "run 'fleetctl stop db.service', copy its files");
+        _fleet.Type("stop db");
+        Says("deploy the new one", _fleet.Type("data use --force db m3"));
+        _fleet.Type(deploy, "start db");
+
+        Assert.Equal("db/m3/db", _fleet.Running);
+        Assert.Equal("state:db/m2/older state:db/m3/current", string.Join(' ', _fleet.Copies().Split(' ').Order()));
+    }
+
+    [Fact]
     public void A_deployment_fails_while_the_machine_is_forgotten_until_the_user_begins_anew()
     {
         string deploy = $"deploy --app shop {_fleet.Write("db.container", ContainerText("db", "data", "Sticky=strict"))}";
