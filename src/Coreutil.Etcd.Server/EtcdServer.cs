@@ -223,6 +223,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         {
             ForcedCluster.Make(_data, _config, _log);
             File.Delete(RemovalRecord.PathOf(_config));
+            LossRecord.Delete(_config);
         }
         else if (_config.ForcesNewCluster)
         {
@@ -320,7 +321,10 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var storage = new LogStorage(log, content.State, _log, _stopping.Token);
         var times = new LoopTimes(_config.HeartbeatInterval, _config.ElectionTimeout);
         var node = NodeOf(id, snapshot, content);
-        var loop = new ConsensusLoop(node, storage, machine, _snapshots, transport, metrics, times, machine.Clock, _log);
+        var loop = new ConsensusLoop(node, storage, machine, _snapshots, transport, metrics, times, machine.Clock, _log)
+        {
+            OnLossMended = () => LossRecord.Delete(_config),
+        };
         transport.Connect(loop.TryPost);
         var store = new ReplicatedStore(loop, machine, _config.QuotaBytes ?? DefaultQuota.Of(_data.SnapshotPath));
         store.Quota.MaximumAfterImport = _config.QuotaBytes ?? DefaultQuota.Higher;
@@ -341,7 +345,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             BytesKeptBehindSnapshot = Math.Min(MaximumBytesKept, _config.Heap.Limit / 32),
         };
         var covered = new SnapshotMetadata(snapshot.Position, ClusterRecords.MemberSetOf(snapshot.View));
-        return new RaftNode(config, new Random(), content.State, covered, content.Entries);
+        return new RaftNode(config, new Random(), content.State, covered, content.Entries, LossRecord.Read(_config, _log));
     }
 
     private async Task WatchForRemovalAsync(LocalMember member)
@@ -387,6 +391,11 @@ public sealed partial class EtcdServer : IAsyncDisposable
         catch (Exception failure)
 #pragma warning restore CA1031
         {
+            if (failure is RaftException { Loss: { } loss })
+            {
+                LossRecord.Write(_config, loss, _log);
+            }
+
             LogFailed(_log, failure);
             _completion.TrySetException(failure);
         }

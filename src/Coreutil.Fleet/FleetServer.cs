@@ -139,7 +139,10 @@ public sealed class FleetServer : IAsyncDisposable
 
         if (config.EtcdPeers)
         {
-            var fallback = new PeerFallback(_http, spares => log.SparesChanged(spares.IsEmpty ? "none" : string.Join(", ", spares)));
+            var fallback = new PeerFallback(_http, spares => log.SparesChanged(spares.IsEmpty ? "none" : string.Join(", ", spares)))
+            {
+                ListKnownPeers = () => ListKnownPeers(config, roster),
+            };
             var progress = new LoopProgress();
             var part = WatchedPart.Chore(progress, "looks for other members of etcd");
             AddLoop(cancel => fallback.RunAsync(config.AgentTtl / 2, () => progress.BeginPass(), time, cancel), part);
@@ -443,6 +446,20 @@ public sealed class FleetServer : IAsyncDisposable
         KeyFile = config.EtcdKeyFile,
         OnUnusableFiles = log.TlsFilesUnusable,
     };
+
+    private static IEnumerable<Uri> ListKnownPeers(FleetConfig config, RosterWatch? roster)
+    {
+        try
+        {
+            var members = roster?.File.ListOtherMembers(Path.GetDirectoryName(Path.GetFullPath(config.RosterFile!))!) ?? [];
+            return members.Select(member => new Uri(member.PeerUrl));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // fleetd writes that file again as soon as it reaches the store.
+            return [];
+        }
+    }
 
     private bool IsLeader() => Metrics.Current.LeaderSince > 0;
 }

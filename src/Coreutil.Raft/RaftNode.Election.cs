@@ -44,7 +44,7 @@ public sealed partial class RaftNode
     /// Whether this member may stand for election. It must be a voter and must have applied all membership changes that it knows to be committed. Otherwise it
     /// could count the votes of a membership that is two changes old (README.md).
     /// </summary>
-    private bool CanCampaign => Members.IsVoter(Id) && _unpersistedSnapshot is null && !HasUnappliedChange();
+    private bool CanCampaign => Members.IsVoter(Id) && Loss is null && _unpersistedSnapshot is null && !HasUnappliedChange();
 
     private bool HearsLeader => Leader is not null && (Role == RaftRole.Leader || _ticksSinceLeader < _config.ElectionTicks);
 
@@ -118,7 +118,7 @@ public sealed partial class RaftNode
     private void OnRequestVote(Message.RequestVote request)
     {
         bool isFree = _votedFor == request.From || (_votedFor is null && Leader is null) || (request.IsPreVote && request.Term > Term);
-        bool isGranted = isFree && request.LastEntry.IsAtLeast(_log.Last);
+        bool isGranted = isFree && Loss is null && request.LastEntry.IsAtLeast(_log.Last);
         if (isGranted && !request.IsPreVote)
         {
             _votedFor = request.From;

@@ -148,7 +148,12 @@ public sealed partial class RaftNode
             if (!_log.Has(commit))
             {
                 throw new RaftException(
-                    $"entry {commit.Index} of term {commit.Term} was acknowledged by this member and is not in its log, which ends at {_log.Last.Index}: its disk has lost the entry; remove the member from the cluster and add it again");
+                    $"entry {commit.Index} of term {commit.Term} was acknowledged by this member and is not in its log, "
+                    + $"which ends at {_log.Last.Index}: its disk has lost the entry; "
+                    + "remove the member from the cluster, move its data directory aside, and add it again")
+                {
+                    Loss = new(Term, heartbeat.From, commit.Index),
+                };
             }
 
             CommitIndex = commit.Index;

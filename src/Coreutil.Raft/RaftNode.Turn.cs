@@ -63,6 +63,11 @@ public sealed partial class RaftNode
             _applied = done.Committed[^1].Position;
         }
 
+        if (Loss is { } loss && HasRegained(loss))
+        {
+            Loss = null;
+        }
+
         if (Role == RaftRole.Leader)
         {
             CommitByCounting();
@@ -71,6 +76,16 @@ public sealed partial class RaftNode
         {
             StandAsAsked();
         }
+    }
+
+    /// <summary>
+    /// The leader may have counted acknowledgements after the entry that it has named. A committed entry of the present term comes after
+    /// all of those, and the leader of the loss itself sends nothing that leaves them out.
+    /// </summary>
+    private bool HasRegained(LogLoss loss)
+    {
+        ulong onDisk = Math.Min(CommitIndex, _persistedIndex);
+        return _unpersistedSnapshot is null && onDisk >= loss.Index && _log.TermAt(onDisk) == Term;
     }
 
     private Ready Gather()

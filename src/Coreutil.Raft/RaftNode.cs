@@ -31,7 +31,9 @@ public sealed partial class RaftNode
     /// <summary>Restores a member from its persisted state. The committed entries after the snapshot are returned again to be applied.</summary>
     /// <param name="snapshot">The position of the state machine at the start, and the members at that position.</param>
     /// <param name="entries">The entries after the snapshot.</param>
-    public RaftNode(RaftConfig config, Random random, HardState state, SnapshotMetadata snapshot, IEnumerable<Entry> entries)
+    /// <param name="loss">That of an earlier <see cref="RaftException"/>, until <see cref="Loss"/> has become null.</param>
+    public RaftNode(
+        RaftConfig config, Random random, HardState state, SnapshotMetadata snapshot, IEnumerable<Entry> entries, LogLoss? loss = null)
     {
         _config = config;
         _random = random;
@@ -49,6 +51,13 @@ public sealed partial class RaftNode
 
         Term = state.Term;
         _votedFor = state.VotedFor;
+        Loss = loss;
+        if (loss?.Term > Term)
+        {
+            // The disk has lost the term too, and perhaps a vote in it.
+            (Term, _votedFor) = (loss.Term, loss.Leader);
+        }
+
         CommitIndex = Math.Max(state.Commit, snapshot.Index);
         _persistedState = state;
         _persistedIndex = _log.Last.Index;
@@ -67,6 +76,9 @@ public sealed partial class RaftNode
     public ulong Term { get; private set; }
 
     public ulong CommitIndex { get; private set; }
+
+    /// <summary>While this is not null, the member neither votes nor stands, because its log lacks what it has promised.</summary>
+    public LogLoss? Loss { get; private set; }
 
     /// <summary>The last entry that the shell has reported as applied.</summary>
     public ulong AppliedIndex => _applied.Index;

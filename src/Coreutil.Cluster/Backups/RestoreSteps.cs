@@ -159,6 +159,12 @@ internal sealed class RestoreSteps(
             Durable.SyncNames(machine.Fleet.StateDirectory);
         }
 
+        // It would also turn to the old members while its own one is down.
+        if (File.Exists(machine.Files.SeenMembersPath))
+        {
+            File.Delete(machine.Files.SeenMembersPath);
+        }
+
         string keys = machine.Files.Location;
         if (Directory.Exists(keys))
         {

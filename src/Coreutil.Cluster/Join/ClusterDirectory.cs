@@ -91,19 +91,9 @@ public sealed class ClusterDirectory(string dataDirectory)
     }
 
     /// <summary>The other members as fleetd has last seen them. They are known without a store, as after a change of address.</summary>
-    public Host[] OtherMembers
-    {
-        get
-        {
-            var atJoin = Roster;
-            var seen = File.Exists(SeenMembersPath) ? RosterFile.Read(SeenMembersPath) : null;
-            var members = (seen?.Own.Key == atJoin?.Own.Key ? seen : atJoin)?.Members ?? [];
-            return [.. members.Where(member => member.Key != atJoin?.Own.Key)];
-        }
-    }
+    public Host[] OtherMembers => Roster?.ListOtherMembers(Location) ?? [];
 
-    /// <summary>It lies beside the folder, because it may change while a backup copies that.</summary>
-    internal string SeenMembersPath => $"{Location}-members.json";
+    internal string SeenMembersPath => RosterFile.SeenPathOf(Location);
 
     /// <summary>
     /// Creates the certificate for this machine's address, and for a new cluster also the authority. A second call leaves the files as

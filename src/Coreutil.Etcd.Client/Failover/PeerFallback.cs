@@ -14,6 +14,10 @@ public sealed class PeerFallback(EtcdHttpClient http, Action<ImmutableArray<Uri>
 {
     private ImmutableArray<Uri> _spares = [];
     private string? _ownId;
+    private bool _wasOwnDown;
+
+    /// <summary>The peer URLs of the other members as they were last seen, for a client whose own member does not start.</summary>
+    public Func<IEnumerable<Uri>> ListKnownPeers { get; init; } = () => [];
 
     /// <param name="beginPass">Its result is disposed at the end of each pass.</param>
     public async Task RunAsync(TimeSpan period, Func<IDisposable?> beginPass, TimeProvider time, CancellationToken cancel)
@@ -45,15 +49,10 @@ public sealed class PeerFallback(EtcdHttpClient http, Action<ImmutableArray<Uri>
         }
     }
 
-    /// <summary>A machine whose member was removed gets no spares, because it has left the cluster.</summary>
     private async Task UpdateSparesAsync(EtcdHttpClient own, CancellationToken cancel)
     {
-        _ownId ??= await new MembersApi(own).IdentifyAsync(cancel);
-        var members = await new MembersApi(http).ListAsync(cancel);
-        bool isMember = members.Any(member => member.IdText == _ownId);
-        var others = isMember ? members.RemoveAll(member => member.IdText == _ownId) : [];
         var spares = ImmutableArray.CreateBuilder<Uri>();
-        foreach (var address in others.SelectMany(AddressesOf))
+        foreach (var address in await ListPeersAsync(own, cancel))
         {
             if (_spares.Contains(address) || await ServesClientsAsync(address, cancel))
             {
@@ -67,9 +66,33 @@ public sealed class PeerFallback(EtcdHttpClient http, Action<ImmutableArray<Uri>
             http.SetSpares(_spares);
             onChange(_spares);
         }
+    }
+
+    /// <summary>A machine whose member was removed gets none, because it has left the cluster.</summary>
+    private async Task<IEnumerable<Uri>> ListPeersAsync(EtcdHttpClient own, CancellationToken cancel)
+    {
+        try
+        {
+            _ownId ??= await new MembersApi(own).IdentifyAsync(cancel);
+            _wasOwnDown = false;
+        }
+        catch (EtcdUnavailableException)
+        {
+            // A member that is only starting gets one period. The peers refuse a machine that they have removed.
+            bool staysDown = _wasOwnDown;
+            _wasOwnDown = true;
+            return staysDown ? ListKnownPeers() : _spares;
+        }
+
+        var members = await new MembersApi(http).ListAsync(cancel);
+        if (members.Any(member => member.IdText == _ownId))
+        {
+            return members.RemoveAll(member => member.IdText == _ownId).SelectMany(AddressesOf);
+        }
 
         // The member may have got a new ID by joining again.
-        _ownId = isMember ? _ownId : null;
+        _ownId = null;
+        return [];
     }
 
     private static IEnumerable<Uri> AddressesOf(Member member) => member.PeerUrls

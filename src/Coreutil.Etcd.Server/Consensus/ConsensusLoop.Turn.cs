@@ -30,7 +30,13 @@ internal sealed partial class ConsensusLoop
             int applied = Persist(ready);
             peers.Send(ready.MessagesAfterPersist);
             Apply(ready.Committed.AsSpan()[applied..]);
+            bool hadLoss = node.Loss is not null;
             node.Advance(ready);
+            if (hadLoss && node.Loss is null)
+            {
+                OnLossMended?.Invoke();
+            }
+
             AnswerReads(ready);
         }
 

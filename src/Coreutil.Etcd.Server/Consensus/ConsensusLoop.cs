@@ -83,6 +83,9 @@ internal sealed partial class ConsensusLoop(
     /// <summary>How long the present write of the log has lasted. Zero between writes.</summary>
     public TimeSpan DiskWait => Interlocked.Read(ref _persistingSince) is > 0 and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
+    /// <summary>Called when the member has the entries again that it had lost.</summary>
+    public Action? OnLossMended { get; init; }
+
     /// <summary>True while the loop writes the log, installs a snapshot, waits for room, or removes old segments.</summary>
     public bool WaitsForDisk => Interlocked.Read(ref _persistingSince) > 0 || storage.IsBusy;
 

@@ -24,6 +24,18 @@ public sealed record RosterFile(string Prefix, Host Own, bool IsClosed, Host[] M
             ? file
             : throw new IOException($"{path} is damaged: let this machine join again with --force");
 
+    /// <summary>The file with the members that fleetd has last seen lies beside the folder, which a backup may be copying.</summary>
+    public static string SeenPathOf(string folder) => $"{folder}-members.json";
+
+    /// <summary>Returns the other members as fleetd has last seen them, or else those at the join.</summary>
+    /// <param name="folder">The folder of this file.</param>
+    /// <exception cref="IOException">The file of fleetd cannot be read, or is damaged.</exception>
+    public Host[] ListOtherMembers(string folder)
+    {
+        var seen = File.Exists(SeenPathOf(folder)) ? Read(SeenPathOf(folder)) : null;
+        return Array.FindAll(seen?.Own.Key == Own.Key ? seen.Members : Members, member => member.Key != Own.Key);
+    }
+
     public bool HasLostAddress() => IsAddressLocal && !LocalAddress.Has(IPAddress.Parse(Own.Address));
 
     public string ToJson() => JsonSerializer.Serialize(this, HostsJson.Default.RosterFile);

@@ -7,12 +7,15 @@ internal static class NodeHarness
 {
     public static NodeId Id(ulong value) => new(value);
 
-    public static RaftNode Node(ulong id, int members, RaftConfig? config = null, HardState? state = null, IEnumerable<Entry>? log = null) => new(
+    public static RaftNode Node(
+        ulong id, int members, RaftConfig? config = null, HardState? state = null, IEnumerable<Entry>? log = null,
+        LogLoss? loss = null) => new(
         (config ?? new RaftConfig(Id(id))) with { Id = Id(id) },
         new Random((int)id),
         state ?? HardState.Initial,
         new SnapshotMetadata(default, MemberSet.Of(Enumerable.Range(1, members).Select(member => Id((ulong)member)))),
-        log ?? []);
+        log ?? [],
+        loss);
 
     /// <summary>Entries with the given terms, beginning at index 1.</summary>
     public static Entry[] Log(params ulong[] terms) => [.. terms.Select((term, at) => Command((ulong)at + 1, term))];

@@ -479,6 +479,35 @@ public sealed class ReplicationTests
         var node = Node(1, members: 3, log: Log(1, 1), state: new HardState(1, null, 0));
         var lost = Assert.Throws<RaftException>(() => node.Step(new Message.Heartbeat(Id(2), Id(1), 1, new LogPosition(1, 3), 0)));
         Assert.Contains("entry 3 of term 1 was acknowledged by this member and is not in its log, which ends at 2", lost.Message, StringComparison.Ordinal);
+        Assert.Equal(new LogLoss(Term: 1, Id(2), Index: 3), lost.Loss);
+    }
+
+    [Fact]
+    public void A_member_that_has_lost_entries_elects_nobody_until_a_leader_has_sent_them()
+    {
+        var complete = Node(1, members: 3, log: Log(1, 1, 2), state: new HardState(2, Id(1), 3));
+        var behind = Node(2, members: 3, log: Log(1, 1), state: new HardState(1, null, 2));
+        var damaged = Node(3, members: 3, log: Log(1, 1), state: new HardState(1, null, 2), loss: new(Term: 2, Id(1), Index: 3));
+
+        foreach (var candidate in (RaftNode[])[behind, damaged, behind])
+        {
+            candidate.Campaign();
+            Settle([behind, damaged]);
+            Assert.Equal((null, null), (behind.Leader, damaged.Leader));
+        }
+
+        complete.Campaign();
+        Settle([complete, behind, damaged]);
+        complete.Tick();
+        Settle([complete, behind, damaged]);
+        Assert.Equal((Id(1), null), (damaged.Leader, damaged.Loss));
+        Assert.Equal(complete.Terms(), damaged.Terms());
+
+        behind.ReportGone(Id(1));
+        damaged.ReportGone(Id(1));
+        behind.Campaign();
+        Settle([behind, damaged]);
+        Assert.Equal(RaftRole.Leader, behind.Role);
     }
 
     [Fact]

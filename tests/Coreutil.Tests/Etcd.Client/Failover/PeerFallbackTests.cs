@@ -69,6 +69,24 @@ public sealed class PeerFallbackTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_client_whose_own_member_does_not_start_uses_the_peers_that_it_has_known()
+    {
+        await _members[0].DisposeAsync();
+        _members = _members[1..];
+        using var late = _http.WithEndpoints([SocketOf(0)]);
+        using var stop = new CancellationTokenSource();
+        var found = new TaskCompletionSource<ImmutableArray<Uri>>();
+        var fallback = new PeerFallback(late, spares => found.TrySetResult(spares)) { ListKnownPeers = () => _peerUrls[1..] };
+
+        var following = fallback.RunAsync(TimeSpan.FromMilliseconds(200), () => null, TimeProvider.System, stop.Token);
+
+        Assert.Equal([_peerUrls[1]], await found.Task.WaitAsync(TimeSpan.FromMinutes(1), Cancel));
+        await UntilDoneAsync(() => new KeysApi(late).SetAsync(Protected, "1", new(), Cancel));
+        await stop.CancelAsync();
+        await following.EndAsync();
+    }
+
+    [Fact]
     public async Task The_client_of_a_removed_member_gives_up_the_peers()
     {
         using var second = _http.WithEndpoints([SocketOf(1)]);

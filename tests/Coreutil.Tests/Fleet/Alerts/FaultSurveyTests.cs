@@ -14,7 +14,7 @@ public sealed class FaultSurveyTests
     private readonly FaultSurvey _survey;
     private Task<EtcdHealth> _members = new TaskCompletionSource<EtcdHealth>().Task;
 
-    public FaultSurveyTests() => _survey = new(new(_ => _members, clocks: null, _time), _time);
+    public FaultSurveyTests() => _survey = new(new(_ => _members, _time), clocks: null, _time);
 
     [Fact]
     public void A_backup_ages_without_a_change_of_the_registry_and_beside_a_silent_member()

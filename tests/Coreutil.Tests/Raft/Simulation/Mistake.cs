@@ -61,4 +61,7 @@ internal enum Mistake
 
     /// <summary>After a restart the process considers everything durable that it reads from the page cache.</summary>
     TrustThePageCache,
+
+    /// <summary>README.md of Coreutil.Raft: a member that has noticed the loss of entries must remember that after its restart.</summary>
+    ForgetTheLoss,
 }

@@ -49,10 +49,13 @@ internal sealed class SimulatedMember
 
     public long PausedUntil { get; set; }
 
-    /// <summary>The member stays down, because it was removed or noticed that its disk had lost acknowledged data.</summary>
+    /// <summary>The member stays down, because it was removed or keeps noticing that its disk has lost acknowledged data.</summary>
     public bool IsRetired { get; set; }
 
     public bool HasLied { get; set; }
+
+    /// <summary>The record of a loss that the member has noticed. It outlasts a crash.</summary>
+    public LogLoss? Loss { get; set; }
 
     public RegisterMap Registers => _registers;
 
@@ -63,7 +66,8 @@ internal sealed class SimulatedMember
         _isAdvancedEarly = false;
         _appliedMeanwhile = 0;
         _registers = new RegisterMap(content.Snapshot);
-        Node = new RaftNode(_world.ConfigOf(Id), _world.Random, content.State, content.Snapshot.Metadata, content.Entries);
+        var loss = _world.Mistake == Mistake.ForgetTheLoss ? null : Loss;
+        Node = new RaftNode(_world.ConfigOf(Id), _world.Random, content.State, content.Snapshot.Metadata, content.Entries, loss);
         (_seenRole, _seenTerm, _seenCommit) = (RaftRole.Follower, Node.Term, content.Snapshot.Metadata.Index);
         (_appliedTerm, _durableTerm) = (0, Node.Term);
         _world.Trace($"{Id} starts: term {Node.Term}, commit {Node.CommitIndex}, snapshot {content.Snapshot.Metadata.Index}, last {Node.LastEntry.Index}, members [{Node.Members}]");
@@ -317,6 +321,7 @@ internal sealed class SimulatedMember
         {
             Apply(_wire.ToApply(ready).Skip(_appliedMeanwhile));
             Node!.Advance(ready);
+            Loss = Node.Loss is null && Node.CommitIndex >= Loss?.Index ? null : Loss;
         }
 
         _isAdvancedEarly = false;
@@ -405,6 +410,11 @@ internal sealed class SimulatedMember
             {
                 // The snapshot file may be newer than when RaftNode requested it.
                 sent = install with { Snapshot = Disk.Snapshot.Metadata };
+            }
+
+            if (sent is Message.RequestVote or Message.AnswerVote { IsGranted: true } && Node!.CommitIndex < Loss?.Index)
+            {
+                throw new SimulationFailure("lost entries", $"{Id} takes part in an election without the lost entry {Loss.Index}");
             }
 
             if (sent is Message.AnswerVote vote)

@@ -300,8 +300,12 @@ internal sealed class World
         catch (RaftException noticed) when (member.HasLied)
         {
             Trace($"{member.Id} gives up: {noticed.Message}");
-            member.IsRetired = true;
+            member.Loss = noticed.Loss ?? member.Loss;
             member.Crash();
+
+            // A supervisor starts it again. The last leader stays, and so does the loss.
+            member.IsRetired = noticed.Loss is null || _isHealed;
+            At(5 * Tick, new Event.Restart(member.Id, member.Life));
         }
     }
 
