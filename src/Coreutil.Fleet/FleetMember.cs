@@ -189,6 +189,7 @@ internal sealed class FleetMember
             {
                 MachineId = LocalId,
                 Volumes = new(Path.Combine(config.StateDirectory, "image-volumes")),
+                Damage = new(Path.Combine(config.StateDirectory, "image-loads"), boot),
             };
             _engineCare = new(Images, LocalId, _time, _log) { ListLeftBehind = Workloads.ListLeftBehindAsync };
         }

@@ -253,7 +253,8 @@ public sealed class AgentLoop(
             await RunAllAsync(tasks.OfType<AgentTask.Start>(), skipped, cancel);
         }
 
-        BeginAll(repairs.TakeDue().Where(repair => !Stopping.ContainsKey(repair.UnitName)), stopping, cancel);
+        var restarts = repairs.TakeDue().UnionBy(files.PlanRestarts(publisher.IsFailing), repair => repair.UnitName);
+        BeginAll(restarts.Where(repair => !Stopping.ContainsKey(repair.UnitName)), stopping, cancel);
         if (retries.Due.Any())
         {
             await RunAllAsync(retries.Due, stops.FindHeld(stopping), cancel);

@@ -119,6 +119,14 @@ public sealed class UnitFiles(
         return Guards?.Complete(load.UnitName, loaded) ?? loaded;
     }
 
+    /// <summary>Returns a restart for each service that has failed with files that were damaged. A command must not run again.</summary>
+    public AgentTask[] PlanRestarts(Func<string, bool> isFailing) =>
+    [
+        .. from name in supplies.WatchDownloads(isFailing)
+           where units.Current.GetValueOrDefault(name) is { IsStarted: true, IsOneTime: false }
+           select new AgentTask.Repair(name, "its damaged files were fetched again"),
+    ];
+
     /// <summary>Removes what no unit needs any more. Downloads go in the background, so the next call throws that failure.</summary>
     public void Clean(Assignment orders)
     {

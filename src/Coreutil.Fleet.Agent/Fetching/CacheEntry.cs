@@ -23,6 +23,9 @@ internal sealed partial record CacheEntry(string Cache, string Name)
 
     public string SizeFile => Path.Join(Location, "size");
 
+    /// <summary>The <see cref="TreeManifest"/>. A tree of release 0.6.0 has none.</summary>
+    public string ManifestFile => Path.Join(Location, "manifest");
+
     public bool IsTree => Name.StartsWith("tree-", StringComparison.Ordinal);
 
     public bool IsWork => Name.StartsWith("work-", StringComparison.Ordinal);

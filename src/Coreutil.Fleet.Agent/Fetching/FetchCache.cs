@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Coreutil.Core.Files;
@@ -16,6 +17,9 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     private readonly string _directory = Path.TrimEndingDirectorySeparator(directory);
     private readonly SharedWork _shared = new();
     private readonly Turns _cleanings = new();
+
+    // For each tree that was found damaged or missing: how often it was mended.
+    private readonly ConcurrentDictionary<CacheEntry, int> _repairs = [];
 
     // The lock guards the held entries and each change of an entry's name. A held entry is listed once for each holder.
     private readonly Lock _lock = new();
@@ -52,6 +56,20 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
 
         return _shared.RunAsync(tree.Name, string.Join(' ', items.Select(SourceOf)), stop => BuildAsync(tree, items, stop), cancel);
     }
+
+    /// <summary>Compares a provided tree with its manifest, and fetches again what is damaged or missing.</summary>
+    /// <param name="readsContent">Also finds a change that keeps the length of a file. That takes as long as reading the tree.</param>
+    /// <exception cref="FetchException">The tree is damaged, and stays so.</exception>
+    public Task MendAsync(ImmutableArray<FetchItem> items, bool readsContent, CancellationToken cancel)
+    {
+        var tree = CacheEntry.TreeOf(_directory, items);
+        string source = string.Join(' ', items.Select(SourceOf));
+        return _shared.RunAsync($"the check of {tree.Name}", source, stop => CheckAsync(tree, items, readsContent, stop), cancel);
+    }
+
+    /// <summary>Returns how often a check has had to change the tree.</summary>
+    public int CountRepairs(ImmutableArray<FetchItem> items) =>
+        _repairs.IsEmpty ? 0 : _repairs.GetValueOrDefault(CacheEntry.TreeOf(_directory, items));
 
     /// <summary>Removes leftovers, old entries and what exceeds the limit, but nothing that is in use or being provided.</summary>
     /// <exception cref="FetchException">The disk refused a step. The next call continues.</exception>
@@ -115,15 +133,38 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         }
     }
 
-    private async Task BuildAsync(CacheEntry tree, ImmutableArray<FetchItem> items, CancellationToken cancel)
+    private Task BuildAsync(CacheEntry tree, ImmutableArray<FetchItem> items, CancellationToken cancel) =>
+        TryUse(tree) ? Task.CompletedTask : UnpackAsync(tree, items, work => PublishTree(work, tree, cancel), cancel);
+
+    private async Task CheckAsync(CacheEntry tree, ImmutableArray<FetchItem> items, bool readsContent, CancellationToken cancel)
+    {
+        using var held = new Hold(this, [tree]);
+        bool isChanged = false;
+        if (!TryUse(tree))
+        {
+            await ProvideAsync(items, cancel);
+            isChanged = true;
+        }
+        else if (TreeManifest.Read(tree.ManifestFile) is not { } manifest)
+        {
+            TreeManifest.Of(tree.Content, cancel).Write(tree.ManifestFile);
+        }
+        else if (manifest.FindDamaged(tree.Content, readsContent, cancel).Any())
+        {
+            await UnpackAsync(tree, items, work => isChanged = TreeRepair.Run(tree, work, cancel), cancel);
+        }
+
+        if (isChanged)
+        {
+            _repairs.AddOrUpdate(tree, 1, (_, count) => count + 1);
+        }
+    }
+
+    /// <param name="use">Gets the entry with the unpacked files, which is removed afterwards.</param>
+    private async Task UnpackAsync(CacheEntry tree, ImmutableArray<FetchItem> items, Action<CacheEntry> use, CancellationToken cancel)
     {
         FetchItem[] distinct = [.. items.DistinctBy(CacheEntry.IdentityOf)];
         using var held = new Hold(this, [tree, .. distinct.Select(DownloadOf)]);
-        if (TryUse(tree))
-        {
-            return;
-        }
-
         try
         {
             foreach (var item in distinct)
@@ -132,7 +173,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
             }
 
             // Unpacking blocks for seconds, so it gets a thread of its own.
-            await MakeAsync(tree, root => Task.Factory.StartNew(
+            await MakeAsync(use, root => Task.Factory.StartNew(
                 () => Unpack(distinct, root, cancel), cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default));
         }
         catch (Exception failure) when (Disk.IsFailure(failure))
@@ -161,7 +202,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         }
 
         var login = await Login.ReadAsync(item, ReadSecret, cancel);
-        await MakeAsync(download, async path =>
+        await MakeAsync(work => Publish(work, download), async path =>
         {
             await using var file = File.Create(path);
             var fromUrl = new Download(item, login, limit, time) { MakeRoom = Space.BeginTransfer(_directory, cancel) };
@@ -184,8 +225,9 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         return writer.DiskBytes;
     }
 
+    /// <param name="use">Gets the new entry. What is left of it afterwards is removed.</param>
     /// <param name="write">Creates the content at the given path, and returns its size.</param>
-    private async Task MakeAsync(CacheEntry entry, Func<string, Task<long>> write)
+    private async Task MakeAsync(Action<CacheEntry> use, Func<string, Task<long>> write)
     {
         var work = CacheEntry.NewWork(_directory);
         using var held = new Hold(this, [work]);
@@ -196,19 +238,22 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         {
             work.WriteSize(await write(work.Content));
             work.NoteUse(time.GetUtcNow());
-            if (entry.IsTree)
-            {
-                File.SetUnixFileMode(work.Location, Disk.Public);
-                Durable.Sync(work.SizeFile);
-                Durable.Sync(work.Location);
-            }
-
-            Publish(work, entry);
+            use(work);
         }
         finally
         {
             Remove(work, mayBeHeld: true);
         }
+    }
+
+    private void PublishTree(CacheEntry work, CacheEntry tree, CancellationToken cancel)
+    {
+        TreeManifest.Of(work.Content, cancel).Write(work.ManifestFile);
+        File.SetUnixFileMode(work.Location, Disk.Public);
+        Durable.Sync(work.SizeFile);
+        Durable.Sync(work.Location);
+        Publish(work, tree);
+        Durable.Sync(_directory);
     }
 
     private void Publish(CacheEntry work, CacheEntry entry)
@@ -227,11 +272,6 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
             }
 
             Directory.Move(work.Location, entry.Location);
-        }
-
-        if (entry.IsTree)
-        {
-            Durable.Sync(_directory);
         }
     }
 

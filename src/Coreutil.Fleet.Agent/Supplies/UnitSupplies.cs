@@ -76,6 +76,14 @@ public sealed partial class UnitSupplies(
         }
     }
 
+    /// <summary>Checks the downloads of the supplied units from time to time. Returns the failing units whose files were mended.</summary>
+    public string[] WatchDownloads(Func<string, bool> isFailing) =>
+    [
+        .. from supply in _supplies
+           where supply.Value.IsReady && supply.Value.Downloads?.Follow(isFailing(supply.Key), supply.Value.Stop.Token) == true
+           select supply.Key,
+    ];
+
     /// <summary>Ends the pause after a failure.</summary>
     public void Retry(string name)
     {
@@ -187,7 +195,7 @@ public sealed partial class UnitSupplies(
 
     private async Task ProvideAsync(string name, Supply supply, Action onEnd, CancellationToken cancel)
     {
-        var work = ProvideAsync(supply, cancel);
+        var work = ProvideAsync(name, supply, cancel);
         bool isAwaited = !work.IsCompleted;
         try
         {
@@ -218,7 +226,7 @@ public sealed partial class UnitSupplies(
         }
     }
 
-    private async Task ProvideAsync(Supply supply, CancellationToken cancel)
+    private async Task ProvideAsync(string name, Supply supply, CancellationToken cancel)
     {
         var needs = supply.Needs;
         if (needs.MissingSecret is { } missing)
@@ -243,7 +251,15 @@ public sealed partial class UnitSupplies(
             throw new InvalidDataException($"{directory} cannot stand in a unit file: choose a fetch_dir without blanks and quotes");
         }
 
-        await (Fetch?.Invoke(needs.Fetches, cancel) ?? cache.ProvideAsync(needs.Fetches, cancel));
+        if (Fetch is not null)
+        {
+            await Fetch(needs.Fetches, cancel);
+            return;
+        }
+
+        await cache.ProvideAsync(needs.Fetches, cancel);
+        supply.Downloads = new(cache, needs.Fetches, reason => LogFailure(log, name, $"may have damaged files: {reason}"), time);
+        await supply.Downloads.CheckAsync(cancel);
     }
 
     private sealed class Supply(string hash, ApplicationSettings needs, long begun, CancellationTokenSource stop)
@@ -259,6 +275,8 @@ public sealed partial class UnitSupplies(
         public bool IsReady { get; set; }
 
         public ProvidedImage? Image { get; set; }
+
+        public DownloadWatch? Downloads { get; set; }
 
         /// <summary>Only a preparation has one.</summary>
         public SupplyNote? Success { get; set; }

@@ -13,6 +13,9 @@ public sealed class ImageLoad(string directory, IUploadSource uploads)
 {
     private const string LayersFormat = "--format={{range .RootFS.Layers}}{{.}} {{end}}";
 
+    /// <summary>The tag of an image until it has proved to be whole.</summary>
+    public static string PartialTagOf(string tag) => $"{tag}-partial";
+
     /// <exception cref="FetchException">A layer cannot be had, or the engine refuses the image.</exception>
     public async Task RunAsync(EngineClient client, PinnedImage image, CancellationToken cancel)
     {
@@ -78,7 +81,7 @@ public sealed class ImageLoad(string directory, IUploadSource uploads)
     /// </summary>
     private async Task<bool> TryLoadWithoutAsync(EngineClient client, PinnedImage image, string[] present, CancellationToken cancel)
     {
-        string tag = $"{image.OwnTag}-partial";
+        string tag = PartialTagOf(image.OwnTag);
         try
         {
             await LoadAsync(client, image, tag, present, cancel);

@@ -26,6 +26,8 @@ public sealed class MachineImages(
 
     public required LastingVolumes Volumes { get; init; }
 
+    public required ImageDamage Damage { get; init; }
+
     public MachineEngine Engine => engine;
 
     public EngineUses Uses => uses;
@@ -45,12 +47,13 @@ public sealed class MachineImages(
             await CreateNetworksAsync(client, [.. container.NamedNetworks], cancel);
         }
 
-        var facts = await ImageFacts.ReadAsync(client, image.OwnTag, cancel);
+        var facts = await Damage.ReadAsync(client, image.OwnTag, cancel);
         if (facts is not { IsWhole: true })
         {
             facts = await GetAsync(client, image, needs.ImageLogin, cancel);
         }
 
+        await Damage.ConfirmAsync(image.OwnTag, facts, cancel);
         CheckProcessor(image.Name, facts);
         var questions = new TrialQuestions(container.CheckAsList is not null, container.IsOn("ReadOnly"));
         var provided = client.Engine == ContainerEngine.Docker ? await TryOutAsync(client, image, facts, questions, cancel) : new();
@@ -64,6 +67,8 @@ public sealed class MachineImages(
     {
         using var turn = await TransfersOf(name).TakeAsync(cancel);
         var (image, facts) = await PullAsync(engine.Use(), name, login, cancel);
+        Damage.NoteTransfer(image.OwnTag);
+        await Damage.ConfirmAsync(image.OwnTag, facts, cancel);
         CheckProcessor(name, facts);
         return new(facts.Volumes, image.Name.Digest);
     }
@@ -125,6 +130,7 @@ public sealed class MachineImages(
         }
 
         _trials.TryRemove(image.Name.Path, out _);
+        Damage.NoteTransfer(image.OwnTag);
         if (!image.Uploads.IsEmpty)
         {
             await load.RunAsync(client, image, cancel);

@@ -12,6 +12,9 @@ public sealed record ImageFacts(string Id, string Architecture, DateTimeOffset T
     /// <summary>The digests of the uncompressed layers, from the bottom.</summary>
     public string[] Layers { get; init; } = [];
 
+    /// <summary>The directory of its top layer. Null in containerd's store.</summary>
+    public string? Directory { get; init; }
+
     /// <summary>Docker 28 describes an image without its configuration if containerd's store lacks one of its files.</summary>
     public bool IsWhole => Architecture.Length > 0;
 
@@ -46,6 +49,7 @@ public sealed record ImageFacts(string Id, string Architecture, DateTimeOffset T
         [.. Find(Find(image, "Config"), "Volumes")?.EnumerateObject().Select(volume => volume.Name) ?? []])
     {
         Layers = [.. Find(Find(image, "RootFS"), "Layers")?.EnumerateArray().Select(layer => $"{layer}") ?? []],
+        Directory = Find(Find(Find(image, "GraphDriver"), "Data"), "UpperDir")?.GetString(),
     };
 
     /// <summary>Docker writes the year 1 for an unknown time.</summary>

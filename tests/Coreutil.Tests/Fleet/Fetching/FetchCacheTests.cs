@@ -1,4 +1,5 @@
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using static Coreutil.Tests.Fleet.Fetching.FetchBench;
@@ -35,6 +36,56 @@ public sealed class FetchCacheTests : IDisposable
 
         Assert.True(again.IsCompletedSuccessfully);
         Assert.Single(_bench.Requests);
+    }
+
+    [Theory]
+    [InlineData("rm app", false)]
+    [InlineData(": >app", false)]
+    [InlineData("rm app; mkdir -p app/below", false)]
+    [InlineData("rm app; ln -s /etc/passwd app", false)]
+    [InlineData("printf PROGRAM >app", true)]
+    [InlineData("chmod -R u+w ../..; rm -r ../../*", false)]
+    [InlineData("rm ../size", false)]
+    public async Task A_damaged_tree_is_fetched_again(string damage, bool keepsLength)
+    {
+        var item = _bench.Serve("app", "program");
+        string tree = await _bench.ProvideAsync(item);
+        await DamageAsync(tree, damage);
+
+        await _bench.Cache.MendAsync([item], readsContent: keepsLength, CancellationToken.None);
+        await _bench.Cache.MendAsync([item], readsContent: true, CancellationToken.None);
+
+        Assert.Equal(("program", 1), (File.ReadAllText($"{tree}/app"), _bench.Cache.CountRepairs([item])));
+        Assert.Equal(Disk.Readable | Disk.Executable, File.GetUnixFileMode(tree));
+    }
+
+    [Theory]
+    [InlineData("touch added")]
+    [InlineData("rm ../manifest")]
+    [InlineData("sed -i s/app/apq/ ../manifest")]
+    [InlineData("echo garbage >../manifest")]
+    public async Task A_whole_tree_stays_as_it_is_and_gets_its_manifest_back(string change)
+    {
+        var item = _bench.Serve("app", "program");
+        string tree = await _bench.ProvideAsync(item);
+        string manifest = File.ReadAllText($"{tree}/../manifest");
+        await DamageAsync(tree, change);
+
+        await _bench.Cache.MendAsync([item], readsContent: true, CancellationToken.None);
+
+        Assert.Equal((0, manifest), (_bench.Cache.CountRepairs([item]), File.ReadAllText($"{tree}/../manifest")));
+    }
+
+    [Fact]
+    public async Task A_repair_keeps_the_directory_that_running_units_have()
+    {
+        var item = _bench.Serve("app", "program");
+        string tree = await _bench.ProvideAsync(item);
+        await DamageAsync(tree, "rm app; touch added");
+
+        await _bench.Cache.MendAsync([item], readsContent: false, CancellationToken.None);
+
+        Assert.Equal(["added", "app"], Directory.GetFiles(tree).Select(Path.GetFileName).Order());
     }
 
     [Fact]
@@ -194,6 +245,9 @@ public sealed class FetchCacheTests : IDisposable
 
         Assert.Equal(wasCached, _bench.Has(item));
     }
+
+    private static Task<string> DamageAsync(string tree, string commands) =>
+        new FileTools(TimeProvider.System, CancellationToken.None).RunAsync("sh", "-ec", $"cd {tree}; chmod u+w . app; {commands}");
 
     private Task UntilRequestedAsync() => Eventually.IsTrueAsync(
         () => _bench.Requests.Any(path => path.EndsWith("/app", StringComparison.Ordinal)), "the server got no request");

@@ -42,6 +42,7 @@ internal sealed class FakeEngine : IUploadSource, IDisposable
         {
             MachineId = "m1",
             Volumes = new(Root),
+            Damage = new($"{Root}/loads", "boot-1"),
         };
     }
 
