@@ -260,6 +260,13 @@ groups:
         annotations:
           summary: "The clock of the machine {{ $labels.subject }} differs from the others. See 'fleetctl alerts'."
 
+      - alert: EtcdMemberRefilled
+        expr: max by (job, subject) (fleet_alert{name="EtcdMemberRefilled"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "etcd on the machine {{ $labels.subject }} had damaged data, and refills itself. See 'fleetctl alerts'."
+
       - alert: DaemonRestarted
         expr: max by (job, subject) (fleet_alert{name="DaemonRestarted"})
         labels:

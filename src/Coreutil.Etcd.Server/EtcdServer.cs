@@ -106,6 +106,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
     /// <summary>Whether a member has run in this data directory before. Its data then takes precedence over the flags.</summary>
     public static bool HasRunIn(EtcdConfig config) => DataDirectory.HasMember(config);
 
+    /// <summary>Returns the damage that an earlier run has noticed, and that does not prevent a start, or null.</summary>
+    public static string? FindKnownDamage(EtcdConfig config) => LossRecord.Exists(config) ? LossRecord.Explanation : null;
+
     /// <summary>Returns when the member serves client requests.</summary>
     public static async Task<EtcdServer> StartAsync(EtcdConfig config, ILogger logger, TimeProvider time, CancellationToken cancel)
     {
@@ -157,7 +160,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
             var cause = server._completion.Task.Exception?.InnerException ?? failure;
             if (cause is IOException or UnauthorizedAccessException or RaftException)
             {
-                throw new EtcdStartException(cause.Message, cause);
+                string? damage = cause is RaftException { Loss: not null } ? LossRecord.Explanation : (cause as WalException)?.Damage;
+                throw new EtcdStartException(cause.Message, cause) { Damage = damage };
             }
 
             throw;

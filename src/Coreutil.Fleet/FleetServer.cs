@@ -449,16 +449,13 @@ public sealed class FleetServer : IAsyncDisposable
 
     private static IEnumerable<Uri> ListKnownPeers(FleetConfig config, RosterWatch? roster)
     {
-        try
+        if (roster is null)
         {
-            var members = roster?.File.ListOtherMembers(Path.GetDirectoryName(Path.GetFullPath(config.RosterFile!))!) ?? [];
-            return members.Select(member => new Uri(member.PeerUrl));
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            // fleetd writes that file again as soon as it reaches the store.
             return [];
         }
+
+        string folder = Path.GetDirectoryName(Path.GetFullPath(config.RosterFile!))!;
+        return roster.File.ListOtherMembers(RosterFile.SeenPathOf(folder)).Select(member => new Uri(member.PeerUrl));
     }
 
     private bool IsLeader() => Metrics.Current.LeaderSince > 0;

@@ -66,7 +66,8 @@ public sealed class MemberRules : IPeerRules
     public async Task RunAsync(IMemberStore store, CancellationToken cancel)
     {
         _store = store;
-        await Task.WhenAll(RepeatAsync(ReviewAsync, cancel), RepeatAsync(() => RevokeRemovedAsync(cancel), cancel)).EndAsync();
+        Func<Task>[] duties = [ReviewAsync, () => RevokeRemovedAsync(cancel), () => RecordOwnMemberAsync(cancel)];
+        await Task.WhenAll(duties.Select(duty => RepeatAsync(duty, cancel))).EndAsync();
     }
 
     public PeerRights RightsOf(ShownKey key)
@@ -111,6 +112,16 @@ public sealed class MemberRules : IPeerRules
         {
             string revoked = Roster.WriteHost(host with { State = HostState.Removed });
             await Store.TrySwapAsync(_paths.RosterEntry(host.Id, isWorker: false), Roster.WriteHost(host), revoked, cancel);
+        }
+    }
+
+    /// <summary>A <see cref="MemberRefill"/> leaves the machine's entry without a member.</summary>
+    private async Task RecordOwnMemberAsync(CancellationToken cancel)
+    {
+        if (Store.HasJoined && Current.Members.FirstOrDefault(host => host.Key == _file.Own.Key) is { MemberId: null } own)
+        {
+            string recorded = Roster.WriteHost(own with { MemberId = Store.MemberId });
+            await Store.TrySwapAsync(_paths.RosterEntry(own.Id, isWorker: false), Roster.WriteHost(own), recorded, cancel);
         }
     }
 

@@ -35,7 +35,7 @@ public sealed partial class WorkerProxy : IAsyncDisposable
         (_saved, _log) = (Path.Combine(config.EffectiveDataDirectory, "worker", "roster.json"), log);
 
         // The saved members are newer than those of the join, unless this machine has joined again since.
-        var saved = File.Exists(_saved) ? RosterFile.Read(_saved) : null;
+        var saved = RosterFile.TryRead(_saved);
         _file = saved?.Own.Key == file.Own.Key ? saved : file;
         _roster = _file.Roster;
         _servers = new(key => _roster.RefuseMember(key));
@@ -52,20 +52,11 @@ public sealed partial class WorkerProxy : IAsyncDisposable
 
     private ImmutableArray<string> Endpoints => [.. _roster.Members.Select(member => member.PeerUrl)];
 
-    /// <exception cref="EtcdStartException">A port cannot be opened, or the saved members cannot be read.</exception>
+    /// <exception cref="EtcdStartException">A port cannot be opened.</exception>
     public static async Task<WorkerProxy> StartAsync(
         EtcdConfig config, RosterFile file, ILogger log, TimeProvider time, CancellationToken cancel)
     {
-        WorkerProxy worker;
-        try
-        {
-            worker = new(config, file, log);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new EtcdStartException($"cannot read the members that this worker has saved: {failure.Reason()}", failure);
-        }
-
+        var worker = new WorkerProxy(config, file, log);
         config = config with { PeerTls = config.PeerTls with { Servers = worker._servers } };
         worker._proxy = await EtcdProxy.StartWithEndpointsAsync(config, worker.Endpoints, log, time, cancel);
         worker._following = worker.FollowAsync(time, worker._stopping.Token);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Cluster.Access;
+using Coreutil.Cluster.Setup;
 using Coreutil.Core.Files;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Proxy;
@@ -30,7 +31,9 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
         JoinPlan? plan = await FindFirstRoleAsync(config, joining, cancel);
         while (plan is not null)
         {
-            plan = plan.ProxyTo is { } peers ? await RunProxyAsync(plan, peers, cancel) : await RunMemberAsync(plan.Config, cancel);
+            plan = plan.ProxyTo is { } peers
+                ? await RunProxyAsync(plan, peers, cancel)
+                : await RunMemberAsync(plan.Config, EtcdServer.StartAsync(plan.Config, logger, time, cancel), cancel);
         }
     }
 
@@ -51,10 +54,13 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
     {
         if (!roster.Own.IsWorker)
         {
-            var plan = await FindFirstRoleAsync(MemberRules.Apply(config, roster, time), joining, cancel);
+            var plan = await FindFirstRoleAsync(config, joining, cancel);
             if (!RemovedMember.HasRunIn(config))
             {
-                await RunMemberAsync(plan.Config, cancel);
+                // etcd cannot read the files of root, so systemd puts a copy of the last seen members beside the roster.
+                var others = roster.ListOtherMembers(Path.Join(Path.GetDirectoryName(joining.RosterFile), InstalledServices.SeenMembers));
+                var refill = new MemberRefill(roster, others, "setup", logger, time);
+                await RunMemberAsync(plan.Config, refill.StartAsync(plan.Config, cancel), cancel);
             }
 
             await RemovedMember.RunAsync(config, onReady, logger, time, cancel);
@@ -111,10 +117,10 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
     /// <summary>
     /// Runs a member. Returns the next role: a standby like in etcd 0.4, if the cluster removed this member because of its settings.
     /// </summary>
-    private async Task<JoinPlan?> RunMemberAsync(EtcdConfig config, CancellationToken cancel)
+    private async Task<JoinPlan?> RunMemberAsync(EtcdConfig config, Task<EtcdServer> starting, CancellationToken cancel)
     {
         ImmutableArray<string>? standbyFor;
-        await using (var server = await EtcdServer.StartAsync(config, logger, time, cancel))
+        await using (var server = await starting)
         {
             _server = server;
             onReady();

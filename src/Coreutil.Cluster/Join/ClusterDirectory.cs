@@ -91,7 +91,7 @@ public sealed class ClusterDirectory(string dataDirectory)
     }
 
     /// <summary>The other members as fleetd has last seen them. They are known without a store, as after a change of address.</summary>
-    public Host[] OtherMembers => Roster?.ListOtherMembers(Location) ?? [];
+    public Host[] OtherMembers => Roster?.ListOtherMembers(SeenMembersPath) ?? [];
 
     internal string SeenMembersPath => RosterFile.SeenPathOf(Location);
 

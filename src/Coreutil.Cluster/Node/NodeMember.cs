@@ -45,7 +45,8 @@ public sealed class NodeMember(NodeRequest request)
 
         // The first node has no record of a join. Nothing here tells whether the units of a worker run, so it counts as having data.
         var facts = EntryFacts.Read(Files, new() { DataDirectory = StoreDirectory }, ReadMachineId(), request.Join, request.IsForced);
-        var decision = EntryRule.Decide(facts with { Belongs = facts.Belongs || !IsAlone, HasData = facts.HasData || facts.NeedsNoData });
+        bool hasData = facts.HasData || facts.NeedsNoData || CanRefill(facts);
+        var decision = EntryRule.Decide(facts with { Belongs = facts.Belongs || !IsAlone, HasData = hasData });
         if (decision.Refusal is { } refusal)
         {
             throw new JoinException(refusal);
@@ -134,6 +135,11 @@ public sealed class NodeMember(NodeRequest request)
         await store.ListenForPeersAsync([request.Member.PeerListener], cancel);
         Files.Publish(request.Member.Address);
     }
+
+    /// <summary>True if the command is that of an ordinary restart, and other members may have this one's data.</summary>
+    private bool CanRefill(EntryFacts facts) =>
+        facts is { Stage: Stage.Settled, IsForced: false } && (facts.HasUsedToken || !facts.AsksToJoin)
+        && Files.FindRoster() is not null && Files.OtherMembers.Length > 0;
 
     private async Task ContinueAsync(CancellationToken cancel)
     {

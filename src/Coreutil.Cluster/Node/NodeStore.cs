@@ -22,7 +22,7 @@ public sealed class NodeStore : IAsyncDisposable
         var (config, roster) = (member.ReadEtcdConfig(), member.Files.Roster!);
         return roster.Own.IsWorker
             ? new(await WorkerProxy.StartAsync(config, roster, log, time, cancel))
-            : new(await EtcdServer.StartAsync(MemberRules.Apply(config, roster, time), log, time, cancel));
+            : new(await new MemberRefill(roster, member.Files.OtherMembers, "node", log, time).StartAsync(config, cancel));
     }
 
     /// <summary>A proxy never ends by itself.</summary>

@@ -13,6 +13,7 @@ namespace Coreutil.Cluster.Setup;
 /// <summary>The services of this machine: their places, and the settings that make them members of a cluster.</summary>
 internal static class InstalledServices
 {
+    public const string SeenMembers = "members.json";
     public const string PackagedProgram = "/usr/bin/coreutil";
     public const string ClusterDirectory = "/var/lib/coreutil";
     public const string StoreDirectory = "/var/lib/etcd";
@@ -103,6 +104,9 @@ internal static class InstalledServices
         LoadCredential=member.pem:{cluster.Tls.CertificateFile}
         LoadCredential=trusted.pem:{cluster.Tls.TrustedCaFile}
         LoadCredential=roster.json:{cluster.RosterPath}
+        # fleetd writes this file later, and the default lets etcd start without it.
+        LoadCredential={SeenMembers}:{cluster.SeenMembersPath}
+        SetCredential={SeenMembers}:none
         Environment=ETCD_PEER_CERT_FILE={Credentials}/member.pem
         Environment=ETCD_PEER_KEY_FILE={Credentials}/member.pem
         Environment=ETCD_PEER_TRUSTED_CA_FILE={Credentials}/trusted.pem

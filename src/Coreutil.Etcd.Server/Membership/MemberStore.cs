@@ -11,6 +11,8 @@ internal sealed class MemberStore(LocalMember member) : IMemberStore
 
     public bool HasJoined => _hasJoined = _hasJoined || member.All.Any(known => known.Id == member.Self.Id);
 
+    public string MemberId => member.Self.IdText;
+
     public bool IsRemoved(string memberId) =>
         ulong.TryParse(memberId, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
         && ClusterRecords.IsRemoved(member.Store.View, id);

@@ -184,4 +184,11 @@ public sealed record ProxySettings
 }
 
 /// <summary>The server could not start. The message is one line that names the problem, the place and the remedy.</summary>
-public sealed class EtcdStartException(string message, Exception? inner = null) : Exception(message, inner);
+public sealed class EtcdStartException(string message, Exception? inner = null) : Exception(message, inner)
+{
+    /// <summary>Why the files of the member lack what it has acknowledged, without a remedy. Null for any other cause.</summary>
+    public string? Damage { get; init; }
+
+    /// <summary>True if the member has no data, and has found no running cluster that expects a new member at its address.</summary>
+    public bool HasNoPlace { get; init; }
+}

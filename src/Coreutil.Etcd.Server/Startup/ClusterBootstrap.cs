@@ -65,7 +65,8 @@ internal static class ClusterBootstrap
     {
         if (running is null)
         {
-            throw new EtcdStartException($"cannot fetch cluster info from peer urls: could not retrieve cluster information from the given urls ({failure})");
+            throw NoPlace(
+                $"cannot fetch cluster info from peer urls: could not retrieve cluster information from the given urls ({failure})");
         }
 
         if (running.IsOriginal)
@@ -78,7 +79,7 @@ internal static class ClusterBootstrap
         if (mismatch is not null)
         {
             string known = string.Join(',', running.Members.SelectMany(member => member.PeerUrls));
-            throw new EtcdStartException($"error validating peerURLs {known}: {mismatch}");
+            throw NoPlace($"error validating peerURLs {known}: {mismatch}");
         }
 
         var self = matched.Single(member => member.Name == config.Name);
@@ -88,6 +89,9 @@ internal static class ClusterBootstrap
             : throw HasBeenBootstrapped(self);
     }
 
-    private static EtcdStartException HasBeenBootstrapped(Member self) => new(
-        $"member {self.IdText} has already been bootstrapped, but its data directory is missing; if the data is lost, remove the member from the cluster and add it again");
+    private static EtcdStartException HasBeenBootstrapped(Member self) => NoPlace(
+        $"member {self.IdText} has already been bootstrapped, but its data directory is missing; "
+        + "if the data is lost, remove the member from the cluster and add it again");
+
+    private static EtcdStartException NoPlace(string message) => new(message) { HasNoPlace = true };
 }

@@ -1,5 +1,6 @@
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 using Coreutil.Etcd.Server.Wal;
@@ -19,13 +20,15 @@ internal static class DataLoss
     /// </summary>
     public static WalException Refusal(StoredData stored)
     {
-        string rejoin = "If a majority of its cluster runs, remove this member there, move its data directory aside and add it again";
+        string id = stored.Log.Writer.Length > 0 ? $"{MemberIdentity.Parse(stored.Log.Writer).Member:x}" : "ID";
+        string rejoin = "If a majority of its cluster runs, remove this member there, move its data directory aside and add it again: "
+            + $"run 'etcdctl member remove {id}' and 'etcdctl member add NAME PEER_URL', and start with the variables that it prints";
         ulong last = stored.Log.Last.Index;
         string alone = last == 0
             ? "No entry is intact, so otherwise move the directory aside, and restore a backup or start anew"
             : $"Otherwise restore a backup, or start once with --force-new-cluster --accept-loss-after={last}. That makes a new cluster "
                 + $"from the intact data, keeps the damaged files, and loses {Describe(stored.Log)}";
-        return new($"{stored.Fault}. Nothing was changed. {rejoin}. {alone}");
+        return new($"{stored.Fault}. Nothing was changed. {rejoin}. {alone}") { Damage = stored.Fault };
     }
 
     /// <summary>Names the entries after the intact ones, and what the readable ones among them have changed.</summary>

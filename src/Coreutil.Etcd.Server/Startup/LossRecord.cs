@@ -9,10 +9,14 @@ namespace Coreutil.Etcd.Server.Startup;
 /// <summary>Remembers that this member has lost acknowledged entries, so that no restart lets it vote without them.</summary>
 internal static partial class LossRecord
 {
+    public const string Explanation = "its log lacks entries that it had acknowledged";
+
+    public static bool Exists(EtcdConfig config) => File.Exists(PathOf(config));
+
     /// <summary>A damaged record still counts, and ends when the member has caught up with any leader.</summary>
     public static LogLoss? Read(EtcdConfig config, ILogger log)
     {
-        if (!File.Exists(PathOf(config)))
+        if (!Exists(config))
         {
             return null;
         }

@@ -5,7 +5,11 @@ using Coreutil.Raft;
 namespace Coreutil.Etcd.Server.Wal;
 
 /// <summary>The log cannot be used. The message names the file, the place and the remedy.</summary>
-internal sealed class WalException(string message) : IOException(message);
+internal sealed class WalException(string message) : IOException(message)
+{
+    /// <inheritdoc cref="Settings.EtcdStartException.Damage"/>
+    public string? Damage { get; init; }
+}
 
 /// <summary>The content of a log when it was opened.</summary>
 /// <param name="TornFile">The copy of the segment that ended with an incomplete batch, or null.</param>

@@ -42,6 +42,7 @@ public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = fals
     public static readonly AlertKind MachineStalled = new("FleetMachineStalled", 10);
     public static readonly AlertKind LinkDown = new("LinkIsDown", 20);
     public static readonly AlertKind ClockWrong = new("ClockIsWrong", 0);
+    public static readonly AlertKind MemberRefilled = new("EtcdMemberRefilled", 0);
     public static readonly AlertKind DaemonRestarted = new("DaemonRestarted", 0);
     public static readonly AlertKind DiskAlmostFull = new("DiskAlmostFull", 20);
     public static readonly AlertKind OutOfMemory = new("OutOfMemory", 0);

@@ -22,6 +22,7 @@ internal static class MachineFaults
         .. facts.Snapshot.Machines.Values.SelectMany(machine => FindUnreachableServices(machine, facts)),
         .. FindMissing(facts),
         .. facts.ClockErrors?.Select(clock => DescribeClock(clock.Key, clock.Value, facts)) ?? facts.Keep(AlertKind.ClockWrong),
+        .. facts.Snapshot.Refills.Select(refill => DescribeRefill(refill.Key, refill.Value, facts)),
         .. FindOldBackup(facts),
     ];
 
@@ -56,6 +57,9 @@ internal static class MachineFaults
         string cause = $"the clock of {facts.NameOf(id)} is {amount} {(error > TimeSpan.Zero ? "ahead of" : "behind")} the others";
         return AlertKind.ClockWrong.Of(id, cause, "timedatectl set-ntp true");
     }
+
+    private static Fault DescribeRefill(string id, string reason, AlertFacts facts) =>
+        AlertKind.MemberRefilled.Of(id, $"etcd on {facts.NameOf(id)} refills itself from the others, because {reason}", "fleetctl status");
 
     /// <summary>True if a user has drained the machine, or its fleetd has ended in order and has asked the cluster to wait.</summary>
     private static bool IsExpectedBack(string id, RegistrySnapshot snapshot) =>

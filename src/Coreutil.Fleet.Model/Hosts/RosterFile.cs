@@ -27,12 +27,23 @@ public sealed record RosterFile(string Prefix, Host Own, bool IsClosed, Host[] M
     /// <summary>The file with the members that fleetd has last seen lies beside the folder, which a backup may be copying.</summary>
     public static string SeenPathOf(string folder) => $"{folder}-members.json";
 
-    /// <summary>Returns the other members as fleetd has last seen them, or else those at the join.</summary>
-    /// <param name="folder">The folder of this file.</param>
-    /// <exception cref="IOException">The file of fleetd cannot be read, or is damaged.</exception>
-    public Host[] ListOtherMembers(string folder)
+    /// <summary>Returns null for a file that is missing or damaged. It suits a copy that its writer replaces from the store.</summary>
+    public static RosterFile? TryRead(string path)
     {
-        var seen = File.Exists(SeenPathOf(folder)) ? Read(SeenPathOf(folder)) : null;
+        try
+        {
+            return Read(path);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the other members as fleetd has last seen them, or else those at the join.</summary>
+    public Host[] ListOtherMembers(string seenPath)
+    {
+        var seen = TryRead(seenPath);
         return Array.FindAll(seen?.Own.Key == Own.Key ? seen.Members : Members, member => member.Key != Own.Key);
     }
 

@@ -153,6 +153,9 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>The ID of the machine on the host of an etcd member. It stays when the machine leaves.</summary>
     public string Member(string memberId) => $"{Members}/{memberId}";
 
+    /// <summary>Says for a while why the member of a machine has refilled itself from the others.</summary>
+    public string Refill(string machineId) => $"{Root}/x-refills/{machineId}";
+
     /// <summary>The assignment of one machine. Its agent watches only this key.</summary>
     public string Assignment(string machineId) => $"{Root}/x-assigned/{machineId}";
 

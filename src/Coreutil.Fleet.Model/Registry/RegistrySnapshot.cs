@@ -26,6 +26,9 @@ public sealed record RegistrySnapshot
     /// <summary>The ID of the machine on the host of each etcd member.</summary>
     public ImmutableSortedDictionary<string, string> MemberMachines { get; init; } = Sorted<string>();
 
+    /// <summary>The reason for each machine whose member has lately refilled itself from the others.</summary>
+    public ImmutableSortedDictionary<string, string> Refills { get; init; } = Sorted<string>();
+
     public ImmutableSortedDictionary<string, Job> Jobs { get; init; } = Sorted<Job>();
 
     /// <summary>Jobs with invalid keys, by name, with the fault.</summary>

@@ -151,6 +151,7 @@ internal sealed class RegistryView
         var absent = _snapshot.Absent.ToBuilder();
         var hosts = _snapshot.Hosts.ToBuilder();
         var members = _snapshot.MemberMachines.ToBuilder();
+        var refills = _snapshot.Refills.ToBuilder();
         var jobs = _snapshot.Jobs.ToBuilder();
         var broken = _snapshot.BrokenJobs.ToBuilder();
         var states = _snapshot.StatesByUnit.ToBuilder();
@@ -185,6 +186,9 @@ internal sealed class RegistryView
                     break;
                 case "x-members":
                     Put(members, branch.Name, leaves.GetValueOrDefault("").Value);
+                    break;
+                case "x-refills":
+                    Put(refills, branch.Name, leaves.GetValueOrDefault("").Value);
                     break;
                 case "job":
                     var (job, fault) = ReadJob(branch.Name, leaves);
@@ -275,6 +279,7 @@ internal sealed class RegistryView
             Absent = absent.ToImmutable(),
             Hosts = hosts.ToImmutable(),
             MemberMachines = members.ToImmutable(),
+            Refills = refills.ToImmutable(),
             Jobs = jobs.ToImmutable(),
             BrokenJobs = broken.ToImmutable(),
             StatesByUnit = states.ToImmutable(),

@@ -286,6 +286,7 @@ tests:
       - { series: 'fleet_alert{job="c",instance="a",name="FleetMachineStalled",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="LinkIsDown",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="ClockIsWrong",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="EtcdMemberRefilled",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="DaemonRestarted",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitUnhealthy",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetNoPrimary",subject="s"}', values: 1 stale }
@@ -315,6 +316,7 @@ tests:
           - { labels: '{alertname="FleetMachineStalled",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="LinkIsDown",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="ClockIsWrong",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="EtcdMemberRefilled",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="DaemonRestarted",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitUnhealthy",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetNoPrimary",job="c",subject="s"}', value: 1 }

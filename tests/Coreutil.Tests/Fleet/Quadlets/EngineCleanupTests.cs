@@ -49,7 +49,7 @@ public sealed class EngineCleanupTests : IDisposable
     public async Task An_orphan_is_removed_without_its_volumes()
     {
         var time = new SteppedTime();
-        var images = new MachineImages(null!, null!, new(time), "", null!) { MachineId = "m1", Volumes = null! };
+        var images = new MachineImages(null!, null!, new(time), "", null!) { MachineId = "m1", Volumes = null!, Damage = null! };
         var care = new EngineCare(images, "m1", time, NullLogger.Instance);
         var engine = Engine($"ps) echo {PinnedImage.OwnPrefix}db:1 orphan; echo own-copy foreign");
 
