@@ -114,6 +114,10 @@ Long tests:
       (PATTERN is a regular expression for FAULT/ROLE, such as disk-hangs/address; all cells take an hour and a half)
   soak --target calm [--minutes N]
       run that site for 20 minutes beside 20 busy processes, and check that nothing restarts, moves or raises an alert (needs root)
+  soak --target power [--cells PATTERN] [--rounds N]
+      cut the power on ext4 and XFS after each changing command, and N times within it (needs root; PATTERN is as in deploy/xfs)
+  soak --target damage [--cells PATTERN]
+      flip, empty and delete each kind of file on one of three machines (needs root; PATTERN is as in roster.json/flip)
   soak --target repetitions
       run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
   kubernetes
@@ -301,7 +305,7 @@ fuzz() {
 soak() {
   local target rounds limit cells minutes
   options target=crashes rounds= limit= cells= minutes= -- "$@"
-  [ -z "$cells" ] || [ "$target" = matrix ] || fail "--cells works only with --target matrix"
+  [ -z "$cells" ] || [[ $target =~ ^(matrix|power|damage)$ ]] || fail "--cells works only with --target matrix, power or damage"
   [ -z "$minutes" ] || [ "$target" = calm ] || fail "--minutes works only with --target calm"
   [ -z "$limit" ] || [ "$target" = memory ] || fail "--limit works only with --target memory"
   case $target in
@@ -344,7 +348,7 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 run_long '*.Laptop.'{Preview,RemoteSetup}Tests ;;
-    outages | failover | matrix | calm)
+    outages | failover | matrix | calm | power | damage)
       [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
       provide_system_peers
       launcher=(with_peers)
@@ -352,10 +356,12 @@ soak() {
         outages) COREUTIL_SOAK=1 run_long '*.Failover.LossTests' ;;
         failover) COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase,SilentPrimary}Tests ;;
         matrix) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Failover.MatrixTests' ;;
+        power) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells COREUTIL_CUTS=${rounds:-2} run_long '*.Durability.PowerCutTests' ;;
+        damage) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Durability.DamageTests' ;;
         calm) COREUTIL_SOAK=1 COREUTIL_CALM_MINUTES=${minutes:-20} run_long '*.Failover.CalmTests' ;;
       esac ;;
-    *) fail "soak has no target '$target'; targets: alerts backups calm crashes failover footprint growth laptop matrix memory outages \
-repetitions restarts visitors" ;;
+    *) fail "soak has no target '$target'; targets: alerts backups calm crashes damage failover footprint growth laptop matrix memory \
+outages power repetitions restarts visitors" ;;
   esac
 }
 

@@ -31,6 +31,8 @@ matrix-address soak --target matrix --cells /address
 matrix-leaders soak --target matrix --cells /engine
 matrix-web     soak --target matrix --cells /web
 calm           soak --target calm
+power          soak --target power
+damage         soak --target damage
 kubernetes     kubernetes
 vagrant        vagrant
 client         client

@@ -148,7 +148,12 @@ internal sealed class FleetMember
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
         var data = new LoadedVolumes(Path.Combine(config.StateDirectory, "data-of"), _time);
-        Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log) { Beats = beats };
+        Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log)
+        {
+            Beats = beats,
+            MayHaveUnits = () => known.IsAny,
+            HasReported = () => _publisher!.HasReported,
+        };
         var inspector = ground.Check is null ? new PortInspector(ground.Manager, ground.Containers) : null;
         _checks = new(_time, inspector, ground.Check) { IsExcused = IsExcused };
         var announcements = new Announcements(ground.Keys, paths, _id, config.AgentTtl, _time);

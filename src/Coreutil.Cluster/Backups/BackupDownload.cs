@@ -9,7 +9,7 @@ namespace Coreutil.Cluster.Backups;
 
 /// <summary>Fetches the backup of a cluster from its repository. It writes nothing there.</summary>
 /// <param name="file">Has the value of the cluster's secret, and is read by the same parser.</param>
-/// <param name="directory">Gets a folder with the backup. A purge deletes the one of <see cref="UsualDirectory"/>.</param>
+/// <param name="directory">Gets a folder with the backup, which has all keys of the cluster.</param>
 public sealed class BackupDownload(string file, string directory, Action<string> report, TimeProvider time)
 {
     public const string UsualDirectory = "/var/lib/coreutil/cluster-download";
@@ -35,6 +35,9 @@ public sealed class BackupDownload(string file, string directory, Action<string>
         await restic.RestoreAsync(chosen, folder, makesHoles: false);
         return folder;
     }
+
+    /// <summary>Call it when the restore has succeeded.</summary>
+    public static void Delete(string directory) => HeldPath.Delete(directory);
 
     private static async Task<DataSnapshot> ChooseAsync(Restic restic, string? cluster, string? snapshot)
     {
@@ -89,7 +92,7 @@ public sealed class BackupDownload(string file, string directory, Action<string>
         return [.. newest];
     }
 
-    private static async Task<string> ReadAuthorityAsync(Restic restic, DataSnapshot snapshot)
+    internal static async Task<string> ReadAuthorityAsync(Restic restic, DataSnapshot snapshot)
     {
         try
         {

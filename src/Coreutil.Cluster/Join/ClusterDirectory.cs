@@ -95,6 +95,24 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     internal string SeenMembersPath => RosterFile.SeenPathOf(Location);
 
+    private SpareCopy Spare => new(Location, [AuthorityName, MemberName, "trusted.pem", RosterName, ProtectionName, "address", "joined"]);
+
+    /// <summary>Restores a damaged file from its spare copy. Call it before anything reads the files.</summary>
+    public void Mend(Action<string> report)
+    {
+        try
+        {
+            if (Spare.Mend() is { } path)
+            {
+                report($"{path} was damaged or missing, and is restored from its spare copy: check the disk");
+            }
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            report($"cannot compare the files in {Location} with their spare copy: {failure.Reason()}");
+        }
+    }
+
     /// <summary>
     /// Creates the certificate for this machine's address, and for a new cluster also the authority. A second call leaves the files as
     /// they are, so that no daemon needs a restart.
@@ -133,6 +151,8 @@ public sealed class ClusterDirectory(string dataDirectory)
         {
             Publish(member.Address);
         }
+
+        Spare.Save();
     }
 
     /// <summary>True if both directories trust the same authority. A worker has only its certificate.</summary>
@@ -280,9 +300,25 @@ public sealed class ClusterDirectory(string dataDirectory)
     {
         if (File.Exists(PathOf(name)))
         {
-            File.Delete(PathOf(name));
-            Durable.SyncNames(Location);
+            Change(name, () =>
+            {
+                File.Delete(PathOf(name));
+                Durable.SyncNames(Location);
+            });
         }
+    }
+
+    private void Change(string name, Action change)
+    {
+        if (!Spare.Covers(name))
+        {
+            change();
+            return;
+        }
+
+        Spare.Drop();
+        change();
+        Spare.Save();
     }
 
     private void Write(string name, string text)
@@ -293,6 +329,6 @@ public sealed class ClusterDirectory(string dataDirectory)
         }
 
         Directory.CreateDirectory(Location, PrivateFiles.DirectoryMode);
-        AtomicFile.Write(PathOf(name), Encoding.UTF8.GetBytes(text));
+        Change(name, () => AtomicFile.Write(PathOf(name), Encoding.UTF8.GetBytes(text)));
     }
 }

@@ -35,6 +35,8 @@ public sealed class NodeMember(NodeRequest request)
     /// <exception cref="JoinException">The node may not start. Its cluster and its data are as they were.</exception>
     public async Task PrepareAsync(Action<string> report, TimeProvider time, CancellationToken cancel)
     {
+        Files.Mend(report);
+
         // The other members may need this one for their quorum, so it starts in any case.
         if (IsAlone)
         {

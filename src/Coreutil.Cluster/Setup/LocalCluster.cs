@@ -11,8 +11,18 @@ public static class LocalCluster
     public const string Root = InstalledServices.ClusterDirectory;
 
     /// <summary>Returns null for a fleetd that <c>coreutil setup</c> has not configured.</summary>
-    public static ClusterPlace? Of(FleetConfig config) =>
-        config.RosterFile?.StartsWith($"{Root}/", StringComparison.Ordinal) == true ? PlaceOf(new(Root)) : null;
+    /// <param name="report">Receives a line if a file of the cluster was damaged.</param>
+    public static ClusterPlace? Open(FleetConfig config, Action<string> report)
+    {
+        if (config.RosterFile?.StartsWith($"{Root}/", StringComparison.Ordinal) != true)
+        {
+            return null;
+        }
+
+        var cluster = new ClusterDirectory(Root);
+        cluster.Mend(report);
+        return PlaceOf(cluster);
+    }
 
     /// <exception cref="SetupException">This machine is not set up.</exception>
     public static ClusterPlace Find()

@@ -25,6 +25,9 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     /// </summary>
     public ImmutableSortedDictionary<string, LocalUnit> Current => Volatile.Read(ref _units);
 
+    /// <summary>False while <see cref="Current"/> is empty only because this fleetd has not looked yet.</summary>
+    public bool WereRead { get; private set; }
+
     /// <summary>The units whose file had a <see cref="StartBar"/> at the last read.</summary>
     public ImmutableArray<string> Barred { get; private set; } = [];
 
@@ -62,6 +65,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
 
             bool isSame = units.Count == known.Count && units.All(unit => ReferenceEquals(unit.Value, known.GetValueOrDefault(unit.Key)));
             Volatile.Write(ref _units, isSame ? known : units);
+            WereRead = true;
 
             // No unit waits for one that has been started, whichever process has started it.
             ChangeInterruptions(units.Keys, waitsFor => waitsFor?.RemoveAll(IsStarted));

@@ -38,6 +38,12 @@ public sealed class MachinePresence(
     /// <summary>If set, successful heartbeats are recorded for the next fleetd.</summary>
     public BeatRecord? Beats { get; init; }
 
+    /// <summary>False for a machine that has never worked for a registry.</summary>
+    public Func<bool> MayHaveUnits { get; init; } = () => false;
+
+    /// <summary>True once all states were published after the last registration.</summary>
+    public Func<bool> HasReported { get; init; } = () => true;
+
     /// <summary>Sends the next heartbeat at once, because the description of the machine has changed.</summary>
     public void OnChanged() => _changed.TrySetResult();
 
@@ -53,7 +59,7 @@ public sealed class MachinePresence(
             {
                 Progress.Begin();
                 _changed = Waiting.NewSignal();
-                var machine = readMachine();
+                var machine = Describe();
                 NoteAddress(machine);
                 long sentAt = time.GetTimestamp();
                 bool wasRegistered = _index > 0;
@@ -115,7 +121,7 @@ public sealed class MachinePresence(
     /// </summary>
     public async Task TellLeavingAsync(ImmutableArray<string> units, CancellationToken cancel)
     {
-        var machine = readMachine() with { LeavesWith = units };
+        var machine = Describe() with { LeavesWith = units };
 
         // The last heartbeat may have been cancelled after the store had accepted it.
         if (_index == 0 || await registry.RefreshMachineAsync(machine, ttl, _index, cancel) is null)
@@ -135,7 +141,7 @@ public sealed class MachinePresence(
             return false;
         }
 
-        if (await registry.RegisterMachineAsync(machine, ttl, cancel) is { } made)
+        if (await registry.RegisterMachineAsync(machine with { HasUnreportedUnits = MayHaveUnits() }, ttl, cancel) is { } made)
         {
             _index = made;
             return true;
@@ -151,6 +157,8 @@ public sealed class MachinePresence(
         _index = 0;
         return null;
     }
+
+    private MachineState Describe() => readMachine() with { HasUnreportedUnits = MayHaveUnits() && !(IsRegistered && HasReported()) };
 
     private void NoteAddress(MachineState machine)
     {

@@ -53,6 +53,9 @@ public sealed class UnitStatePublisher(
     /// <summary>The last publication has failed, and not because of the store.</summary>
     public bool HasLocalFailure { get; private set; }
 
+    /// <inheritdoc cref="MachinePresence.HasReported"/>
+    public bool HasReported { get; private set; }
+
     /// <summary>Null if no fence is configured.</summary>
     public FencePromise? Promise { get; init; }
 
@@ -114,9 +117,11 @@ public sealed class UnitStatePublisher(
         {
             _isOutOfSpace = false;
             var layout = watch.Layout;
+            bool knowsUnits = units.WereRead;
             var current = units.Current;
             _calmUnits = null;
             await PublishAsync(current, layout, cancel);
+            HasReported = HasReported || (knowsUnits && current.Keys.All(_published.ContainsKey));
 
             string[] gone = [.. _published.Keys.Union(_withdrawn).Where(name => !current.ContainsKey(name)).Order(StringComparer.Ordinal)];
             foreach (string name in gone)
@@ -134,7 +139,7 @@ public sealed class UnitStatePublisher(
             HasLocalFailure = false;
             bool needsPolling = layout != RegistryLayout.Native || retries.IsWaiting || current.Values.Any(unit => !unit.IsPlain);
             bool hasTrouble = _published.Any(last => last.Value.Content.State.Trouble is not null);
-            _calmUnits = needsPolling || hasTrouble ? null : current;
+            _calmUnits = needsPolling || hasTrouble || !HasReported ? null : current;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
@@ -194,6 +199,7 @@ public sealed class UnitStatePublisher(
         using var turn = await _turns.TakeAsync(cancel);
         _published.Clear();
         _beats.Clear();
+        HasReported = false;
         _calmUnits = null;
     }
 

@@ -14,12 +14,18 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
 {
     private static readonly TimeSpan _maxAge = TimeSpan.FromDays(30);
 
+    /// <summary>A changed bit may make no unit fail, so the content of a tree counts as whole only this long after it was read.</summary>
+    private static readonly TimeSpan _trust = TimeSpan.FromDays(1);
+
     private readonly string _directory = Path.TrimEndingDirectorySeparator(directory);
     private readonly SharedWork _shared = new();
     private readonly Turns _cleanings = new();
 
     // For each tree that was found damaged or missing: how often it was mended.
     private readonly ConcurrentDictionary<CacheEntry, int> _repairs = [];
+
+    // For each tree: when this process has last read its content.
+    private readonly ConcurrentDictionary<CacheEntry, long> _reads = [];
 
     // The lock guards the held entries and each change of an entry's name. A held entry is listed once for each holder.
     private readonly Lock _lock = new();
@@ -58,7 +64,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     }
 
     /// <summary>Compares a provided tree with its manifest, and fetches again what is damaged or missing.</summary>
-    /// <param name="readsContent">Also finds a change that keeps the length of a file. That takes as long as reading the tree.</param>
+    /// <param name="readsContent">False: a tree that was read lately is judged by the lengths of its files.</param>
     /// <exception cref="FetchException">The tree is damaged, and stays so.</exception>
     public Task MendAsync(ImmutableArray<FetchItem> items, bool readsContent, CancellationToken cancel)
     {
@@ -140,6 +146,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     {
         using var held = new Hold(this, [tree]);
         bool isChanged = false;
+        readsContent = readsContent || !_reads.TryGetValue(tree, out long read) || time.GetElapsedTime(read) >= _trust;
         if (!TryUse(tree))
         {
             await ProvideAsync(items, cancel);
@@ -152,6 +159,11 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         else if (manifest.FindDamaged(tree.Content, readsContent, cancel).Any())
         {
             await UnpackAsync(tree, items, work => isChanged = TreeRepair.Run(tree, work, cancel), cancel);
+        }
+
+        if (readsContent)
+        {
+            _reads[tree] = time.GetTimestamp();
         }
 
         if (isChanged)
@@ -253,6 +265,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         Durable.Sync(work.SizeFile);
         Durable.Sync(work.Location);
         Publish(work, tree);
+        _reads[tree] = time.GetTimestamp();
         Durable.Sync(_directory);
     }
 
@@ -366,6 +379,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         // After a power cut, a half-removed tree must not have its name again.
         if (entry.IsTree)
         {
+            _reads.TryRemove(entry, out _);
             Durable.Sync(_directory);
         }
 

@@ -17,7 +17,7 @@ internal sealed class DownloadWatch(FetchCache cache, ImmutableArray<FetchItem> 
     private TimeSpan _pauseWhileFailing = _firstPause;
     private int _knownRepairs;
 
-    /// <summary>Comes before a load or a start. It reads no content, so it delays those only by a look at each file.</summary>
+    /// <summary>Comes before a load or a start.</summary>
     public async Task CheckAsync(CancellationToken cancel)
     {
         await MendAsync(readsContent: false, cancel);

@@ -32,6 +32,7 @@ public sealed class EngineLoop(
     private readonly WaitingUnits _waiting = new(log);
     private readonly AssignmentPace _pace = new(settings.LeaseTtl, time);
     private readonly SettlingPeriod _settling = new(registry, EtcdRegistry.LimitSettling(settings.AgentTtl), time);
+    private readonly StoreRewinds _rewinds = new(registry, time);
     private readonly OlderEngines _olderEngines = new(registry, time);
     private readonly OperationRunner _operations = new(registry, time, log, settings.Etcd);
     private readonly LateMachines _lateMachines = new(settings.RescheduleGrace, settings.AgentTtl, settings.AgentTtl);
@@ -120,6 +121,7 @@ public sealed class EngineLoop(
 
     private async Task<bool> TickAsync(CancellationToken cancel)
     {
+        _rewinds.Look();
         if (!watch.IsLive)
         {
             return false;
@@ -337,12 +339,18 @@ public sealed class EngineLoop(
             return;
         }
 
-        await _settling.FollowAsync(snapshot, _leaderships + _lapses + reading, cancel);
+        if (await _rewinds.EndRepeatedRunsAsync(snapshot, cancel) is > 0 and var ended)
+        {
+            Writes.Note(ended);
+            return;
+        }
+
         var late = _lateMachines.Judge(
             planner.Registry,
             reading + _lapses,
             findDue: () => registry.MachinesDue(snapshot.Machines.Keys, settings.AgentTtl),
             time.GetElapsedTime(_start));
+        await _settling.FollowAsync(snapshot, late.Keys, _leaderships + _lapses + reading, cancel);
         foreach (var (id, reason) in late.Where(machine => !_late.ContainsKey(machine.Key)))
         {
             log.MachineLate(id, reason);

@@ -411,10 +411,18 @@ public static class Schedule
         if (data.Wishes.Contains(machineId))
         {
             // The wish may be that of a follower, whose data must not keep the job on a copy that a user has rejected.
-            return olderUses.Any(use => use.Unit == job.Name);
+            return olderUses.Any(use => use.Unit == job.Name) || HasBetterCopy(job, machineId, state, board, data);
         }
 
         return data.Wishes.Any() || olderUses.Any();
+    }
+
+    /// <summary>A unit that is created while its predecessor still stops must get the same copy as one that is created later.</summary>
+    private static bool HasBetterCopy(Job job, string machineId, ClusterState state, Board board, DataPull data)
+    {
+        bool isUnchosen = DataView.Of(job, state).Any(view => view.Unchosen.Any(use => use.Machine == machineId));
+        var better = data.Wishes.TakeWhile(id => id != machineId);
+        return isUnchosen && FindFirst(better, state, machine => FindObstacle(job, machine, state, board, data) is null) is not null;
     }
 
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>

@@ -17,6 +17,9 @@ public sealed record MachineState
     /// <summary>The machine no longer has <see cref="PublicIp"/>, so others cannot reach it or its units.</summary>
     public bool HasLostAddress { get; init; }
 
+    /// <summary>The machine has just registered, and may run units whose states it has not published yet.</summary>
+    public bool HasUnreportedUnits { get; init; }
+
     /// <summary>The roster has the machine as a member. The machine does not publish this, so a worker cannot claim it.</summary>
     public bool IsMember { get; init; }
 

@@ -35,6 +35,8 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     public int Listings => mirror.Listings;
 
+    public CancellationToken Replaced => keys.Replaced;
+
     public Task<bool> WaitUntilLiveAsync(TimeSpan atMost, CancellationToken cancel) => mirror.WaitUntilLiveAsync(atMost, cancel);
 
     public Task<bool> WaitForIndexAsync(ulong index, TimeSpan atMost, CancellationToken cancel) => mirror.WaitForIndexAsync(index, atMost, cancel);

@@ -33,6 +33,9 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Changes when the whole registry was read again. Events before that may have been missed.</summary>
     int Listings { get; }
 
+    /// <summary>Is cancelled when the store has gone back or was replaced. It then has a new token.</summary>
+    CancellationToken Replaced { get; }
+
     /// <summary>Starts the mirror if needed and keeps it running for a while. Returns true if it is up to date within the given time.</summary>
     Task<bool> WaitUntilLiveAsync(TimeSpan atMost, CancellationToken cancel);
 

@@ -44,6 +44,7 @@ public static class RegistryJson
     private const string FailuresMember = "x-failures";
     private const string HostNameMember = "x-hostname";
     private const string AddressLostMember = "x-address-lost";
+    private const string UnreportedMember = "x-unreported";
     private const string KeyMember = "x-secret-key";
     private const string TextMember = "x-text";
     private static readonly JsonWriterOptions _options = new() { Encoder = GoJsonEncoder.Instance };
@@ -67,6 +68,7 @@ public static class RegistryJson
         json.WriteIfNotEmpty(VersionMember, machine.CoreutilVersion);
         json.WriteIfNotEmpty(HostNameMember, machine.HostName);
         json.WriteIfTrue(AddressLostMember, machine.HasLostAddress);
+        json.WriteIfTrue(UnreportedMember, machine.HasUnreportedUnits);
         json.WriteIfPresent(KeyMember, machine.SecretKeyId);
         if (machine.ContainerEngine is { } engine)
         {
@@ -139,6 +141,7 @@ public static class RegistryJson
         LeavesWith = ReadNames(root, LeavingMember),
         SecretKeyId = Text(root, KeyMember),
         HasLostAddress = root.TryGetProperty(AddressLostMember, out _),
+        HasUnreportedUnits = root.TryGetProperty(UnreportedMember, out _),
         ContainerEngine = Enum.TryParse(Text(root, EngineMember), out ContainerEngine engine) ? engine : null,
         Disk = LocalDisk.Parse(Text(root, DiskMember)),
         DataOf = ReadPairs(root, DataMember),

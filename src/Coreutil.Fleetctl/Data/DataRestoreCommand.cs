@@ -80,6 +80,7 @@ internal sealed class DataRestoreCommand(FleetctlSession session)
             MachineId = parsed.GetValue(_to) is { } machine ? names.FindMachine(machine) : null,
             Source = parsed.GetValue(_from) is { } other ? UnitName.Mangle(other) : null,
             IsForced = parsed.GetValue(_force),
+            KeepsUnknownFiles = parsed.GetValue(_lost),
             Options = new()
             {
                 Cluster = parsed.GetValue(_cluster),

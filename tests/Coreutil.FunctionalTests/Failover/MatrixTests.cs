@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using Coreutil.FunctionalTests.Faults;
 using static Coreutil.FunctionalTests.Failover.FailoverSite;
 
 namespace Coreutil.FunctionalTests.Failover;
@@ -13,14 +13,13 @@ public sealed class MatrixTests
     public async Task Visits_recover_in_45_seconds_an_alert_comes_in_120_and_all_heals_after_each_fault_on_each_role()
     {
         SkipUnlessSoaking("matrix");
-        string pattern = Environment.GetEnvironmentVariable("COREUTIL_CELLS") ?? "";
         var cells = (
             from roles in _placements
             from fault in MatrixFault.All
-            where roles.Any(role => Regex.IsMatch($"{fault.Name}/{role}", pattern))
+            where roles.Any(role => Cells.Selects($"{fault.Name}/{role}"))
             select (fault, roles)).ToList();
         string names = string.Join(' ', MatrixFault.All.Select(fault => fault.Name));
-        Assert.True(cells.Count > 0, $"no FAULT/ROLE matches '{pattern}'; faults: {names}; roles: address etcd engine web");
+        Assert.True(cells.Count > 0, $"no FAULT/ROLE matches '{Cells.Pattern}'; faults: {names}; roles: address etcd engine web");
 
         await using var site = await CreateAsync();
         await site.FormClusterAsync();

@@ -20,6 +20,9 @@ internal sealed class FaultyNetwork : IAsyncDisposable
     /// <summary>A host that is booted there has both networks, but no disk of its own and no faults.</summary>
     public HostNetwork Network { get; }
 
+    /// <summary>The file system of the hosts that boot from now on: ext4 or xfs.</summary>
+    public string FileSystem { get; set; } = "ext4";
+
     public FaultyHost this[int number] => _hosts[number];
 
     /// <param name="root">The root directory of the hosts. Null: <see cref="NspawnHost.Root"/>.</param>
@@ -59,7 +62,7 @@ internal sealed class FaultyNetwork : IAsyncDisposable
 
     private async Task<NspawnHost> BootOnDiskAsync(int number, Func<Task<NspawnHost>> boot)
     {
-        var disk = await HostDisk.CreateAsync(Network.Directory[$"n{number}"]);
+        var disk = await HostDisk.CreateAsync(Network.Directory[$"n{number}"], FileSystem);
         _disks.Add(disk);
         var host = await boot();
         _hosts[number] = new(Network, number, host, disk);

@@ -5,24 +5,26 @@ using Microsoft.Win32.SafeHandles;
 namespace Coreutil.FunctionalTests.Faults;
 
 /// <summary>
-/// An ext4 on a loop image, which fails like a real disk. Each fault first proves that it meets this image, because it would be the end
+/// An ext4 or XFS on a loop image, which fails like a real disk. Each fault first proves that it meets this image, because it would be the end
 /// of the machine that runs the tests if it met that machine's own file system.
 /// </summary>
 internal sealed partial class HostDisk : IAsyncDisposable
 {
-    // FIFREEZE, FITHAW, EXT4_IOC_SHUTDOWN and EXT4_GOING_FLAGS_NOLOGFLUSH, which are the same on x86-64 and arm64.
+    // FIFREEZE, FITHAW, EXT4_IOC_SHUTDOWN and EXT4_GOING_FLAGS_NOLOGFLUSH, which are the same on XFS, x86-64 and arm64.
     private const uint Freeze = 0xC0045877;
     private const uint Thaw = 0xC0045878;
     private const uint Shutdown = 0x8004587D;
     private const uint WithoutLogFlush = 2;
 
     private readonly string _image;
+    private readonly bool _isXfs;
     private bool _isMounted;
 
     /// <summary>A file on the disk while it hangs. The way back must not depend on what is mounted at its path by then.</summary>
     private SafeFileHandle? _frozen;
 
-    private HostDisk(string mountPoint) => (MountPoint, _image) = (mountPoint, $"{mountPoint}.img");
+    private HostDisk(string mountPoint, string fileSystem) =>
+        (MountPoint, _image, _isXfs) = (mountPoint, $"{mountPoint}.img", fileSystem == "xfs");
 
     public string MountPoint { get; }
 
@@ -32,18 +34,20 @@ internal sealed partial class HostDisk : IAsyncDisposable
     private string Ballast => $"{MountPoint}/ballast";
 
     /// <summary>Creates the directory, and beside it the image, which takes only the space that is written.</summary>
-    public static async Task<HostDisk> CreateAsync(string mountPoint)
+    /// <param name="fileSystem">ext4 or xfs. Only ext4 can be made read-only.</param>
+    public static async Task<HostDisk> CreateAsync(string mountPoint, string fileSystem = "ext4")
     {
         Assert.SkipUnless(Environment.UserName == "root" && File.Exists("/dev/loop-control"), "disks of hosts need root and loop devices");
-        string mkfs = PeerFiles.Command("mkfs.ext4");
-        var disk = new HostDisk(mountPoint);
+        string mkfs = PeerFiles.Command($"mkfs.{fileSystem}");
+        var disk = new HostDisk(mountPoint, fileSystem);
+        string options = disk._isXfs ? "" : "-E lazy_itable_init=1,lazy_journal_init=1";
         try
         {
             await Published.ShellAsync($"""
                 set -o noclobber
                 : >{disk._image}
                 truncate -s 4G {disk._image}
-                {mkfs} -q -E lazy_itable_init=1,lazy_journal_init=1 {disk._image}
+                {mkfs} -q {options} {disk._image}
                 """);
             await disk.MountAsync();
             await File.WriteAllTextAsync(disk.Canary, "synced");
@@ -183,7 +187,8 @@ internal sealed partial class HostDisk : IAsyncDisposable
     /// <summary>The loop device detaches itself with its last mount.</summary>
     private async Task MountAsync()
     {
-        await Published.ShellAsync($"mkdir {MountPoint}; mount -t ext4 -o loop,errors=remount-ro,noinit_itable {_image} {MountPoint}");
+        string options = _isXfs ? "-t xfs -o loop" : "-t ext4 -o loop,errors=remount-ro,noinit_itable";
+        await Published.ShellAsync($"mkdir {MountPoint}; mount {options} {_image} {MountPoint}");
         _isMounted = true;
     }
 

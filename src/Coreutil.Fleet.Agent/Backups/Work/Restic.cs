@@ -112,9 +112,11 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     /// <summary>Removes this cluster's expired snapshots. Returns a warning if that fails, because the backup itself is good.</summary>
     /// <param name="longestGap">See <see cref="SnapshotList.FindExpired"/>.</param>
     /// <param name="overrides">A user has asked for it, so only <paramref name="keep"/> and the date count.</param>
-    public async Task<string?> ExpireAsync(TimeSpan keep, TimeSpan? longestGap = null, bool overrides = false)
+    /// <param name="adopted">Older snapshots without a tag that the caller has recognised as this cluster's.</param>
+    public async Task<string?> ExpireAsync(
+        TimeSpan keep, TimeSpan? longestGap = null, bool overrides = false, IEnumerable<DataSnapshot>? adopted = null)
     {
-        DataSnapshot[] own = [.. Snapshots!.Where(Owner.Owns)];
+        DataSnapshot[] own = [.. Snapshots!.Where(Owner.Owns), .. adopted ?? []];
         var expired = SnapshotList.FindExpired(own, time.GetUtcNow(), keep, overrides, overrides ? null : longestGap);
         if (expired.Length == 0 || await ForgetAsync([.. expired.Select(snapshot => snapshot.Id)], "--prune") is not { } error)
         {

@@ -44,9 +44,10 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
             }
         }
 
-        const string Advice = "choose another machine, or give --force to 'fleetctl data move' or 'restore', which sets them aside";
+        string advice = $"choose another machine, or give --force to 'fleetctl data move' or 'restore' of {_task.Unit} alone, "
+            + "which sets them aside";
         return _task.Bounds.IsGuarded && unknown.Count > 0
-            ? throw new IOException($"{string.Join(", and ", unknown)}: {Advice}")
+            ? throw new IOException($"{string.Join(", and ", unknown)}: {advice}")
             : [.. unknown.Select(text => $"{text}: they are set aside, but are no copy of the unit's data, so do not just delete them")];
     }
 

@@ -31,6 +31,9 @@ public sealed record DataRequest(string Id, DataRunKind Kind, string Unit)
     /// <summary>A backup accepts the present files, a restore passes over a silent machine, and a move may leave files behind.</summary>
     public bool IsForced { get; init; }
 
+    /// <summary>Refuses unknown files at the destination even if <see cref="IsForced"/>. Nobody has looked at those of many units.</summary>
+    public bool KeepsUnknownFiles { get; init; }
+
     public bool IsDryRun { get; init; }
 
     public DataOptions Options { get => field ?? DataOptions.None; init; }

@@ -37,6 +37,10 @@ internal static class RestoreSetupCommand
             var (plan, setup) = await restore.Begin(request).RunForSetupAsync(context.ExecutablePath, choices, cancel);
             await SetupCommand.PrintAsync(context, setup);
             await restore.PrintAsync(plan, setup.HasMember);
+            if (parsed.GetValue(from) is not null)
+            {
+                BackupDownload.Delete(BackupDownload.UsualDirectory);
+            }
         }
 
         async Task<string?> FetchAsync(ParseResult parsed, string? directory, CancellationToken cancel)

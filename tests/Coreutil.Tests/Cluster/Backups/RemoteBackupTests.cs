@@ -108,6 +108,27 @@ public sealed class RemoteBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_snapshots_of_0_5_0_expire_if_they_have_the_authority_of_this_cluster()
+    {
+        await _keys.SetAsync(_store.Paths.Epoch, "name", new(), Cancel);
+        await SetSecretAsync("keys");
+        await _remote.ChooseAsync("keys");
+        string cluster = _keys.ReadRegistry(_store.Paths).Lineage[0];
+        var own = Enumerable.Range(10, 33).Select(day => ScriptedRestic.Snapshot(day) with
+        {
+            Cluster = cluster,
+            Time = DateTimeOffset.UtcNow.AddDays(day - 43),
+        });
+        _vault.Lists([ScriptedRestic.Snapshot(1), ScriptedRestic.Snapshot(2), .. own]);
+        _vault.On("dump", $"[ $5 != 00000002 ] || cat {_nodes.Request("a").DataDirectory}/cluster/trusted.pem");
+
+        await _remote.UploadAsync(new(_vault.Data, [], []));
+
+        Assert.Matches("forget .*00000002", _vault.Calls);
+        Assert.DoesNotMatch("forget .*00000001", _vault.Calls);
+    }
+
+    [Fact]
     public async Task An_upload_warns_of_a_unit_that_has_got_the_password_since()
     {
         await SetSecretAsync("keys");

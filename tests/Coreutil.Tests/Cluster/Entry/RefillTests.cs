@@ -3,6 +3,7 @@ using Coreutil.Cluster;
 using Coreutil.Cluster.Node;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Tests.Shared;
 using static Coreutil.Tests.Cluster.TestNodes;
 

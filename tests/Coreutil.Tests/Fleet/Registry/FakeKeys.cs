@@ -145,6 +145,9 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
         earlier.Cancel();
     }
 
+    /// <summary>Tells the clients that the present keys are those of a restored snapshot.</summary>
+    public void AnnounceRestore() => Interlocked.Exchange(ref _replaced, new()).Cancel();
+
     /// <summary>The real clients notice a replaced store by its indexes, so a watch need not have seen the outage.</summary>
     public CancellationToken Replaced => _replaced.Token;
 

@@ -47,9 +47,6 @@ internal sealed class FleetWorld
     private readonly Dictionary<(string Machine, string Unit), (string Text, TimeSpan Deadline)> _lateStarts = [];
     private readonly HashSet<string> _startedTexts = [];
     private readonly ForgottenCopies _forgotten = new();
-
-    // The copies that ran when the store lost its data, until it has their state.
-    private readonly HashSet<(string Machine, string Unit)> _unreported = [];
     private SimulationFailure? _failure;
     private TimeSpan _lastStep;
     private TimeSpan _storeSince;
@@ -367,7 +364,6 @@ internal sealed class FleetWorld
         _store.GoAway();
         _store.LoseEverything();
         _machines.ForEach(machine => machine.IsForgotten = true);
-        _unreported.UnionWith(_machines.SelectMany(machine => machine.Host.Units.Select(unit => (machine.Id, unit.Name))));
         _storeLost = _time.Now;
         After(TimeSpan.FromSeconds(_random.Next(2, 60)), () =>
         {
@@ -463,16 +459,10 @@ internal sealed class FleetWorld
         Fail("disturbed", $"{machine.Id} stops {unit}, which the user wants");
     }
 
-    /// <summary>A new registry waits only one TTL for the report of a unit whose fleetd has ended, even if that had registered.</summary>
-    private bool IsLeftUnreported(SimulatedMachine machine, string unit) =>
-        _unreported.Contains((machine.Id, unit)) && machine is { HasFleetd: false, IsLeaving: false }
-        && IsStoreUp && _time.Now - _storeSince >= _ttl;
-
     private void Check()
     {
         var passed = _time.Now - _lastStep;
         _lastStep = _time.Now;
-        _unreported.RemoveWhere(copy => _store[_paths.State(copy.Unit, copy.Machine)] is not null);
         var copies = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var machine in _machines)
         {
@@ -492,7 +482,7 @@ internal sealed class FleetWorld
                     After(TimeSpan.Zero, () => CutAndDismiss(machine));
                 }
 
-                if (isExcused || IsLeftUnreported(machine, unit))
+                if (isExcused)
                 {
                     _excused.Add((machine.Id, unit));
                 }

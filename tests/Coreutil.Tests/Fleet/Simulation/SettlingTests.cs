@@ -1,3 +1,4 @@
+using Coreutil.Etcd.Client;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
@@ -32,6 +33,25 @@ public sealed class SettlingTests : IDisposable
 
         Assert.Equal("m3", Assert.Single(_fleet.RunsOf("a")).Machine);
         Assert.Empty(_fleet.Stops);
+    }
+
+    [Fact]
+    public void A_machine_that_has_registered_is_awaited_until_it_has_reported_its_units()
+    {
+        _fleet.StartOn("m3", Text("v"), "a");
+        _fleet.Do(_fleet.Store.GoAway);
+        _fleet.Do(_fleet.Store.LoseEverything);
+        _fleet.Store.FailingKey = (_fleet.Paths.State("a.service", "m3"), new EtcdUnavailableException(["no answer"]));
+        _fleet.Do(_fleet.Store.ComeBack);
+        _fleet.Until(() => _fleet.Registry.Epoch is not null);
+        _fleet.Do(_fleet.User.AdoptAsync);
+        _fleet.Start(Text("v"), "a", "b");
+
+        _fleet.Pass(120);
+        _fleet.Store.FailingKey = null;
+        _fleet.Until(() => _fleet.RunsOf("b").Length > 0);
+
+        Assert.Equal("m3", Assert.Single(_fleet.RunsOf("a")).Machine);
     }
 
     [Theory]

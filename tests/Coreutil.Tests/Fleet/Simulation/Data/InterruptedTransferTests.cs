@@ -45,6 +45,25 @@ public sealed class InterruptedTransferTests : IDisposable
         }
     }
 
+    [Fact]
+    public void A_restore_that_a_snapshot_of_the_store_brings_back_is_not_repeated()
+    {
+        var command = _fleet.Begin("data restore db").Exit;
+        _fleet.Until(() => _fleet.Record().Run is { StopsUnits: true }, step: 0.05);
+        string key = _fleet.Paths.Backup("db.service");
+        string earlier = _fleet.Store[key]!;
+        _fleet.Until(() => command.IsCompleted);
+        _fleet.Vault.Disks[("m2", BackupFleet.Directory)] = 7;
+
+        _fleet.Do(_fleet.Store.AnnounceRestore);
+        _fleet.Do(cancel => _fleet.Store.SetAsync(key, earlier, new(), cancel));
+        _fleet.Pass(30);
+
+        Assert.Equal(7, _fleet.Content());
+        Assert.Contains(_fleet.Record().Ended, run => run.Error == "the store has gone back");
+        _fleet.Type("data restore db");
+    }
+
     /// <summary>Wherever the database runs meanwhile, it must have the last write.</summary>
     private void Until(Func<bool> isReached, bool writes, double pause = 0.5) => _fleet.Until(
         () =>

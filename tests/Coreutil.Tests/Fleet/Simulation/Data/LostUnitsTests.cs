@@ -30,6 +30,7 @@ public sealed class LostUnitsTests : IDisposable
         _fleet.Type($"data restore --lost{options}", "data use --empty cache");
 
         Assert.Equal(["db.service", "album.service"], Installed);
+        Assert.All(_fleet.Vault.Tasks.Where(task => task.Action == DataAction.Download), task => Assert.True(task.Bounds.IsGuarded));
         Says("No unit has its data", _fleet.Type("data restore --lost"));
     }
 

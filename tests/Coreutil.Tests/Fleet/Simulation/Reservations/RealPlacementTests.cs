@@ -114,11 +114,10 @@ public sealed class RealPlacementTests : IDisposable
         _fleet.Reboot(_fleet.Machines[1]);
         _fleet.Pass(60);
 
-        for (int round = 0; round < 2; round++)
+        foreach (bool awaitsStop in (bool[])[false, true])
         {
-            // The stop takes a random time, and a unit that is created meanwhile may continue where it is.
-            _fleet.Type("destroy --app a");
-            _fleet.Until(() => !_fleet.Registry.States.Any());
+            Assert.Equal(0, _fleet.Fleetctl("destroy --app a").Exit);
+            _fleet.Until(() => !awaitsStop || !_fleet.Registry.States.Any());
 
             _fleet.Type(deploy).Says("has two copies");
             Assert.Equal(machine, _fleet.MachineOf("a-db").Id);

@@ -1,0 +1,112 @@
+using System.Diagnostics;
+using Coreutil.FunctionalTests.Backups;
+using Coreutil.FunctionalTests.Faults;
+using static Coreutil.FunctionalTests.Failover.FailoverSite;
+
+namespace Coreutil.FunctionalTests.Durability;
+
+/// <summary>docs/reference/faults.md, "A damaged file".</summary>
+public sealed class DamageTests
+{
+    private const string Etcd = "/var/lib/etcd/member";
+    private const string Fleet = "/var/lib/fleet";
+    private const string Cluster = "/var/lib/coreutil/cluster";
+    private const string Cache = "/var/cache/fleet";
+    private const string DiskId = $"{Fleet}/disk-id";
+
+    /// <summary>Changes the bit in the middle of what the file has before any zeros at its end.</summary>
+    private const string Flip = """
+        perl -e 'open F, "+<", shift or die; $_ = join "", <F>; s/\0+\z//; $at = int length($_) / 2;
+          seek F, $at, 0; print F chr(1 ^ ord substr $_, $at, 1)' $file
+        """;
+
+    private static readonly (string Name, string Script)[] _damages = [("flip", Flip), ("empty", ": >$file"), ("delete", "rm $file")];
+
+    /// <summary>The snapshot comes first, because a refilled member has none at first.</summary>
+    private static readonly string[] _kinds =
+    [
+        $"{Etcd}/snap/*.snap", $"{Etcd}/snap/log-place", $"{Etcd}/lock", $"{Etcd}/wal/*.wal",
+        $"{Cluster}/authority.pem", $"{Cluster}/trusted.pem", $"{Cluster}/member.pem", $"{Cluster}/roster.json", $"{Cluster}/address",
+        $"{Cluster}/joined", $"{Cluster}/token", $"{Cluster}/spare", $"{Cluster}-members.json", $"{Cluster}-started/*",
+        $"{Cache}/tree-*/files/run", $"{Cache}/tree-*/manifest", $"{Cache}/tree-*/size", $"{Cache}/download-*/files",
+        $"{Fleet}/uploads/*", $"{Fleet}/instance", $"{Fleet}/registry", $"{Fleet}/launched", $"{Fleet}/previews", $"{Fleet}/deadlines",
+        $"{Fleet}/data/*.seen", $"{Fleet}/data/*.copy", $"{Fleet}/data/guards/*/*.guard", $"{Fleet}/container-engine",
+        $"{Fleet}/docker-attach", $"{Fleet}/last-backup", DiskId,
+    ];
+
+    [Fact]
+    public async Task A_flipped_log_and_a_lost_file_of_a_tree_heal_and_a_crashed_database_waits_for_its_disk()
+    {
+        await using var site = await DamageSite.CreateAsync();
+        await site.DeployAsync();
+
+        await site.RebootAfterAsync($"file=$(ls {Etcd}/wal/*.wal | tail -n 1)\n{Flip}\nrm {Cache}/tree-*/files/run");
+
+        Assert.True(await site.HealsAsync(seconds: 90));
+        await site.First.UntilAsync("fleetctl alerts | grep 'EtcdMemberRefilled.*n2'");
+
+        await site.Victim.ShellAsync("mount -t tmpfs none /var/lib/disk && systemctl kill --signal KILL site-db");
+        await site.First.UntilAsync("fleetctl status | grep 'site-db.*vanished'");
+        await site.Victim.ShellAsync("umount /var/lib/disk");
+
+        Assert.True(await site.HealsAsync(seconds: 60));
+        await site.AssertNoWrongStartAsync();
+    }
+
+    [Fact]
+    public async Task An_image_whose_load_a_power_cut_has_interrupted_is_loaded_again()
+    {
+        SkipUnlessSoaking("damage");
+        await using var site = await DamageSite.CreateAsync();
+        await site.DeployAsync();
+        await site.Victim.ShellAsync("""
+            printf '#!/bin/sh\n/usr/bin/docker "$@" || exit\n[ $1 != load ] || { touch /run/loaded; sleep 100; }' >/usr/local/bin/docker
+            sync --file-system /root; chmod +x /usr/local/bin/docker
+            """);
+        await site.First.TypeAsync("seq 5000000 >/image/large; tar -C /image -c . | docker import - localhost/box");
+
+        var deployment = site.First.TypeAsync("fleetctl deploy --app site site");
+        await site.Victim.UntilAsync("[ -e /run/loaded ]");
+        var boot = await site.Faults[2].CutPowerAsync();
+        await boot();
+        await site.Victim.ShellAsync("rm -f /usr/local/bin/docker");
+
+        await deployment;
+        Assert.Equal("5000000\n", await site.Victim.UntilAsync("docker exec $(docker ps -q) /busybox tail -n 1 /large"));
+    }
+
+    [Fact]
+    public async Task Each_kind_of_file_heals_or_raises_an_alert_with_a_command_that_works()
+    {
+        SkipUnlessSoaking("damage");
+        await using var site = await DamageSite.CreateAsync();
+        await site.DeployAsync();
+        foreach (string kind in _kinds)
+        {
+            foreach (var (name, script) in _damages.Where(damage => Cells.Selects($"{kind}/{damage.Name}")))
+            {
+                Report($"| {kind} | {name} | {await JudgeAsync(site, kind, script)} |");
+            }
+        }
+
+        await site.First.TypeAsync("fleetctl data backup site-db; fleetctl apps | grep preview; fleetctl restart site-web");
+    }
+
+    private static async Task<string> JudgeAsync(DamageSite site, string kind, string damage)
+    {
+        await site.RebootAfterAsync($"file=$(ls -d {kind} | tail -n 1); [ -f \"$file\" ]\n{damage}");
+        var watch = Stopwatch.StartNew();
+        if (kind == DiskId)
+        {
+            await site.FollowAlertAsync("FleetUnitWaitsForData", "data use --force");
+        }
+
+        if (!await site.HealsAsync(seconds: 90))
+        {
+            Assert.Fail(await site.Victim.ShellAsync("journalctl -b -u etcd -u fleet -n 60"));
+        }
+
+        await site.AssertNoWrongStartAsync();
+        return kind == DiskId ? "an alert leads to 'fleetctl data use --force'" : $"heals in {watch.Elapsed.TotalSeconds:0} s";
+    }
+}
