@@ -23,6 +23,9 @@ public sealed record HealthReport(bool IsHealthy)
     /// <summary>Set if another member made this report and knows only that this one is connected. The text says why.</summary>
     public string? Doubt { get; init; }
 
+    /// <summary>The IDs of the members that this one does not hear, with blanks between them. Only other members are told.</summary>
+    public string? Unheard { get; init; }
+
     public static HealthReport Unhealthy(string reason, string? code = null) => new(IsHealthy: false) { Reason = reason, Codes = code };
 
     /// <exception cref="JsonException">The body is not JSON.</exception>
@@ -46,6 +49,7 @@ public sealed record HealthReport(bool IsHealthy)
             Alarm = Text("alarm"),
             Doubt = Text("doubt"),
             Codes = Text("codes"),
+            Unheard = Text("unheard"),
         };
 
         string? Text(string name) => JsonFields.Member(answer, name) switch
@@ -76,7 +80,8 @@ public sealed record HealthReport(bool IsHealthy)
     private IEnumerable<(string Name, string? Text)> Fields()
     {
         string health = IsHealthy ? "true" : "false";
-        (string Name, string? Text)[] all = [("health", health), ("reason", Reason), ("alarm", Alarm), ("doubt", Doubt), ("codes", Codes)];
+        (string Name, string? Text)[] all =
+            [("health", health), ("reason", Reason), ("alarm", Alarm), ("doubt", Doubt), ("codes", Codes), ("unheard", Unheard)];
         return all.Where(pair => pair.Text is not null);
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Removal;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Containers;
@@ -31,7 +32,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         [
             .. OfIdentity(place.Files.Roster!, fleet.MachineId!, place.Applet),
             .. others.SelectMany(results => results),
-            .. OfDisks(storeDirectory, fleet),
+            .. ListDirectories(storeDirectory, fleet).Select(directory => TryWrite(directory) ?? OfSpace(directory)),
             await TryProgramAsync(cancel),
             .. OfSideFeatures(fleet),
             await CheckEngineAsync(new(fleet), cancel),
@@ -50,7 +51,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
 
     /// <summary>A directory that does not exist yet is judged by the one in which it will be made.</summary>
     internal static CheckResult[] OfDirectories(string storeDirectory, FleetConfig fleet) =>
-        [.. OfDisks(storeDirectory, fleet), OfMount(fleet)];
+        [.. ListDirectories(storeDirectory, fleet).Select(OfSpace), OfMount(fleet)];
 
     /// <summary>Finds the stored settings that fleetd can only warn of.</summary>
     internal static IEnumerable<CheckResult> OfSideFeatures(FleetConfig fleet)
@@ -98,9 +99,29 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
     internal static async Task<CheckResult> TryPortsAsync(Host other, bool hasMember, CancellationToken cancel) =>
         CheckRules.OfPortsThere(other.Address, await HostProbe.FindClosedAsync(other, hasMember, cancel));
 
-    private static IEnumerable<CheckResult> OfDisks(string storeDirectory, FleetConfig fleet) =>
-        ((string[])[storeDirectory, fleet.StateDirectory, fleet.FetchDirectory]).Select(Existing).Distinct()
-            .Select(directory => CheckRules.OfSpace(directory, new DriveInfo(directory).AvailableFreeSpace));
+    private static IEnumerable<string> ListDirectories(string storeDirectory, FleetConfig fleet) =>
+        ((string[])[storeDirectory, fleet.StateDirectory, fleet.FetchDirectory]).Select(Existing).Distinct();
+
+    private static CheckResult OfSpace(string directory) => CheckRules.OfSpace(directory, new DriveInfo(directory).AvailableFreeSpace);
+
+    /// <summary>Returns null unless the disk refuses a new file, as it does when it is read-only or has no inodes left.</summary>
+    private static CheckResult? TryWrite(string directory)
+    {
+        try
+        {
+            File.Create(Path.Combine(directory, $".trial-{Guid.NewGuid():N}"), bufferSize: 0, FileOptions.DeleteOnClose).Dispose();
+            return null;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // The directory may be a parent of the one that a node without root will use.
+            return null;
+        }
+        catch (IOException refused)
+        {
+            return new("disk", Level.Critical, $"{directory} takes no new file ({refused.Reason()}): see 'dmesg' and 'df -i'");
+        }
+    }
 
     private static CheckResult OfMount(FleetConfig fleet) =>
         CheckRules.OfPrograms(WithoutLinks(new(fleet.FetchDirectory)), MountEntry.Parse(SmallFile.TryReadText(MountEntry.OwnTable) ?? ""));

@@ -57,11 +57,19 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
         return new(IsHealthy: true) { Alarm = Alarm, Codes = codes.Length > 0 ? codes : null };
     }
 
+    /// <summary>Two followers that do not hear each other are both healthy, but make no quorum without their leader.</summary>
+    public async Task<HealthReport> OfSelfWithLinksAsync(CancellationToken cancel)
+    {
+        var report = await OfSelfAsync(cancel);
+        string unheard = string.Join(' ', member.Transport.Peers.Where(peer => peer.ActiveSince is null).Select(peer => peer.Id));
+        return report with { Unheard = unheard.Length > 0 ? unheard : null };
+    }
+
     public async Task<HealthReport> OfAsync(ulong id, CancellationToken cancel)
     {
         if (id == member.Self.Id)
         {
-            return await OfSelfAsync(cancel);
+            return await OfSelfWithLinksAsync(cancel);
         }
 
         var silent =

@@ -52,6 +52,7 @@ public sealed class EngineLoop(
     private long _seen = time.GetTimestamp();
     private long? _restingSince;
     private long? _handedOverAt;
+    private string? _handedOverBy;
     private bool _wasLeader;
     private int _leaderships;
 
@@ -155,7 +156,7 @@ public sealed class EngineLoop(
         if (ShouldHandOver())
         {
             log.EngineHandsOver();
-            _handedOverAt = time.GetTimestamp();
+            (_handedOverAt, _handedOverBy) = (time.GetTimestamp(), lease.Holder?.MachineId);
             await GiveUpAsync(cancel);
             return false;
         }
@@ -289,6 +290,12 @@ public sealed class EngineLoop(
     private void OnLooked(bool isLeader)
     {
         watch.OnEngineSeen(lease.Holder);
+        if (!isLeader && lease.Holder is { } holder && holder.MachineId != _handedOverBy)
+        {
+            // Another engine has taken over, so a further handover would find one too.
+            _handedOverAt = null;
+        }
+
         bool isNew = isLeader != _wasLeader;
         if (isNew)
         {
@@ -385,6 +392,7 @@ public sealed class EngineLoop(
         {
             _tidied = time.GetTimestamp();
             await care.TidyAsync(snapshot, reading, [.. late.Keys], settings.AgentTtl, cancel);
+            await _operations.ForgetRecoveredAsync(snapshot, cancel);
         }
     }
 

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -40,7 +41,11 @@ internal sealed class LossForecast(RegistrySnapshot snapshot, EtcdHealth etcd)
         var services = _services.SelectMany(forecast.Find, (units, outage) => outage with { App = units.First().App })
             .ToDictionary(outage => outage.Subject);
         var working = _services.Where(units => forecast.CopiesOf(units).Any()).ToDictionary(units => units.Key, units => units.First());
-        var ingresses = _state.Machines.Values.Where(one => one is { Ingress.Error: null, LeavesWith: null }).Select(one => one.Id);
+        MachineState[] serving = [.. _state.Machines.Values.Where(one => one is { Ingress.Error: null, LeavesWith: null })];
+
+        // A lost link may be the way of the visitors. If every ingress has lost one, that tells nothing.
+        var linked = Array.FindAll(serving, one => one.Vitals.DownLinks is []);
+        var ingresses = (linked is [] ? serving : linked).Select(one => one.Id);
         bool losesIngress = ingresses.Any(lost.Contains);
         bool losesAllIngresses = losesIngress && ingresses.All(lost.Contains);
 
@@ -53,7 +58,9 @@ internal sealed class LossForecast(RegistrySnapshot snapshot, EtcdHealth etcd)
         foreach (var (route, _, units) in new RoutingTable(snapshot).Routes.Where(routed => working.ContainsKey(routed.Units[0].Service)))
         {
             var outage = OfClient($"{route}", units[0], services);
-            var unreachable = Outage.Lasting($"{route}", "no other machine has an ingress", "give another member --ingress");
+            var unreachable = serving.All(one => lost.Contains(one.Id))
+                ? Outage.Lasting($"{route}", "no other machine has an ingress", "give another member --ingress")
+                : Outage.Lasting($"{route}", "each other ingress has lost a link", "see 'fleetctl alerts'");
             outages.Add(losesAllIngresses && outage?.Recovery != Recovery.Machine ? unreachable with { App = units[0].App } : outage);
         }
 

@@ -20,17 +20,17 @@ public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
     public string? WhyLost(IReadOnlyCollection<string> machineIds)
     {
         var others = Without(machineIds);
-        if (others.Length == _members.Length || IsMajority(CountHealthy(others)))
+        if (others.Length == _members.Length || IsMajority(CountConnected(others)))
         {
             return null;
         }
 
-        string cause = DescribeIll(others) ?? $"{others.Length} of {_members.Length} members would remain";
+        string cause = DescribeIll(others) ?? DescribeCut(others) ?? $"{others.Length} of {_members.Length} members would remain";
         return $"it has no quorum, because {cause}";
     }
 
     /// <summary>
-    /// Names an ill member if the others would have no quorum without the machine's member. It returns null for an etcd of one or two
+    /// Names an ill member or a cut link if the others would have no quorum without the machine's member. It returns null for an etcd of one or two
     /// healthy members, because that has no better moment.
     /// </summary>
     /// <param name="isRemoved">The member leaves for good, so the quorum is that of the others.</param>
@@ -38,8 +38,8 @@ public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
     {
         var others = Without([machineId]);
         int size = isRemoved ? others.Length : _members.Length;
-        bool isSpare = others.Length == _members.Length || CountHealthy(others) > size / 2;
-        return isSpare ? null : DescribeIll(others);
+        bool isSpare = others.Length == _members.Length || CountConnected(others) > size / 2;
+        return isSpare ? null : DescribeIll(others) ?? DescribeCut(others);
     }
 
     /// <summary>Names the members that may run on one of these machines, because no machine is known to have them. Or null.</summary>
@@ -59,7 +59,7 @@ public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
     {
         int unplaced = _members.Count(member => member is { Machine: "", State: not MemberRow.Unhealthy });
         int mayBeLost = Math.Min(unplaced, CountWithoutMember(machineIds));
-        if (mayBeLost == 0 || IsMajority(CountHealthy(Without(machineIds)) - mayBeLost))
+        if (mayBeLost == 0 || IsMajority(CountConnected(Without(machineIds)) - mayBeLost))
         {
             return null;
         }
@@ -76,6 +76,13 @@ public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
 
     private static int CountHealthy(MemberRow[] members) => members.Count(member => member.State == MemberRow.Healthy);
 
+    /// <summary>Returns the most votes that one of them could get. A leader must reach its voters, but they need not meet.</summary>
+    private static int CountConnected(MemberRow[] members)
+    {
+        var healthy = Array.FindAll(members, member => member.State == MemberRow.Healthy);
+        return healthy.Select(leader => healthy.Count(voter => !leader.IsCutFrom(voter))).DefaultIfEmpty().Max();
+    }
+
     private bool IsMajority(int count) => count > _members.Length / 2;
 
     private MemberRow[] Without(IReadOnlyCollection<string> machineIds) =>
@@ -86,7 +93,14 @@ public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
     private string? DescribeIll(IEnumerable<MemberRow> members) => (
         from member in members
         where member.State != MemberRow.Healthy
-        let host = snapshot.HostOf(member.Machine).Name is { Length: > 0 } name ? name : member.Address
         let state = member.State == MemberRow.Unknown ? $"cannot be checked ({member.Detail})" : "is not healthy"
-        select $"the member of etcd on {host} {state}").FirstOrDefault();
+        select $"the member of etcd on {HostOf(member)} {state}").FirstOrDefault();
+
+    private string? DescribeCut(MemberRow[] members) => (
+        from one in members
+        from other in members
+        where one.IsCutFrom(other)
+        select $"the members of etcd on {HostOf(one)} and {HostOf(other)} do not reach each other").FirstOrDefault();
+
+    private string HostOf(MemberRow member) => snapshot.HostOf(member.Machine).Name is { Length: > 0 } name ? name : member.Address;
 }

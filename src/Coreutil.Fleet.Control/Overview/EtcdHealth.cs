@@ -52,6 +52,14 @@ public sealed record MemberRow(string Id, string Name, string Address, string Ma
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Codes { get; init; }
 
+    /// <inheritdoc cref="HealthReport.Unheard"/>
+    [JsonIgnore]
+    public string? Unheard { get; init; }
+
+    internal bool IsCutFrom(MemberRow other) => Misses(other) || other.Misses(this);
+
+    private bool Misses(MemberRow other) => Unheard?.Split(' ').Contains(other.Id) == true;
+
     /// <param name="words">What a member without codes says instead.</param>
     internal bool Has(string code, string[] words) =>
         Codes?.Split(' ').Contains(code) ?? words.Any(phrase => Detail.Contains(phrase, StringComparison.Ordinal));
@@ -64,6 +72,10 @@ public sealed record MemberRow(string Id, string Name, string Address, string Ma
             { IsHealthy: true, Alarm: var alarm } => (Healthy, alarm ?? ""),
             { Reason: var reason } => (Unhealthy, reason ?? "it gives no reason: see its log"),
         };
-        return new(found.Member.IdText, found.Member.Name, found.Member.PeerHost, machine, state, detail) { Codes = found.Report.Codes };
+        return new(found.Member.IdText, found.Member.Name, found.Member.PeerHost, machine, state, detail)
+        {
+            Codes = found.Report.Codes,
+            Unheard = found.Report.Unheard,
+        };
     }
 }

@@ -99,6 +99,8 @@ public static class Schedule
             { TargetMachine: { } on } when FindSticky(job, on, board) is { } setting =>
                 $"scheduled to Machine({on}), where {setting} keeps it",
             { TargetMachine: { } on } when state.Drains.ContainsKey(on) => $"scheduled to Machine({on})",
+            { TargetMachine: { } on } when state.Machines[on].Vitals.Stalls is [var stall, ..] =>
+                $"scheduled to Machine({on}), which is stalled: {stall}",
             { TargetMachine: { } on } => $"scheduled to Machine({on}), where nothing speaks against it",
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
             _ when WhyHeld(job, state, board) is { } reason => reason,

@@ -26,6 +26,9 @@ public sealed record RegistrySnapshot
     /// <summary>The ID of the machine on the host of each etcd member.</summary>
     public ImmutableSortedDictionary<string, string> MemberMachines { get; init; } = Sorted<string>();
 
+    /// <summary>The text of each stored <see cref="Baseline"/>. It only tells that the gate has any, because a mirror may lag.</summary>
+    public ImmutableSortedDictionary<string, string> Baselines { get; init; } = Sorted<string>();
+
     /// <summary>The reason for each machine whose member has lately refilled itself from the others.</summary>
     public ImmutableSortedDictionary<string, string> Refills { get; init; } = Sorted<string>();
 

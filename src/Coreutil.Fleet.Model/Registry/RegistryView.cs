@@ -151,6 +151,7 @@ internal sealed class RegistryView
         var absent = _snapshot.Absent.ToBuilder();
         var hosts = _snapshot.Hosts.ToBuilder();
         var members = _snapshot.MemberMachines.ToBuilder();
+        var baselines = _snapshot.Baselines.ToBuilder();
         var refills = _snapshot.Refills.ToBuilder();
         var jobs = _snapshot.Jobs.ToBuilder();
         var broken = _snapshot.BrokenJobs.ToBuilder();
@@ -186,6 +187,9 @@ internal sealed class RegistryView
                     break;
                 case "x-members":
                     Put(members, branch.Name, leaves.GetValueOrDefault("").Value);
+                    break;
+                case "x-baselines":
+                    Put(baselines, branch.Name, leaves.GetValueOrDefault("").Value);
                     break;
                 case "x-refills":
                     Put(refills, branch.Name, leaves.GetValueOrDefault("").Value);
@@ -279,6 +283,7 @@ internal sealed class RegistryView
             Absent = absent.ToImmutable(),
             Hosts = hosts.ToImmutable(),
             MemberMachines = members.ToImmutable(),
+            Baselines = baselines.ToImmutable(),
             Refills = refills.ToImmutable(),
             Jobs = jobs.ToImmutable(),
             BrokenJobs = broken.ToImmutable(),

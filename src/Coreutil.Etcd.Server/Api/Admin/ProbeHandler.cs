@@ -57,7 +57,7 @@ internal sealed class ProbeHandler(LocalMember member, HealthCheck health, Corru
     {
         if (PeerHeaders.ParseId(form["member"]) is { } id)
         {
-            return await health.OfAsync(id, cancel);
+            return await health.OfAsync(id, cancel) with { Unheard = null };
         }
 
         if (path == "/health" && form["serializable"] == "true")

@@ -100,7 +100,7 @@ internal sealed partial class PeerStreamHandler(
     }
 
     private async Task SendHealthAsync(HttpContext context) =>
-        await Reply.TextAsync(context, StatusCodes.Status200OK, (await health.OfSelfAsync(context.RequestAborted)).ToBody());
+        await Reply.TextAsync(context, StatusCodes.Status200OK, (await health.OfSelfWithLinksAsync(context.RequestAborted)).ToBody());
 
     private async Task HandOverAsync(HttpContext context, NodeId heir)
     {

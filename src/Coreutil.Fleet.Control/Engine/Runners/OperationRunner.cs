@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -17,6 +18,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
     private readonly StepRunner _steps = new(registry, etcd);
     private readonly BackupRunner _backups = new(registry, time);
     private readonly RebootTurn _turn = new(registry, time);
+    private string[] _recovered = [];
 
     /// <inheritdoc cref="OperationPass.IsBusy"/>
     public bool IsBusy { get; private set; }
@@ -44,5 +46,25 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
         }
 
         return await pass.WriteAsync(cancel);
+    }
+
+    /// <summary>Deletes the baselines of ended commands once the cluster has recovered, so that no later fault is blamed on them.</summary>
+    public async Task ForgetRecoveredAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        if (snapshot.Baselines.IsEmpty || snapshot.LastReboot is { IsOpen: true } || etcd?.Peek() is not { } members)
+        {
+            return;
+        }
+
+        var stored = await registry.Gate.ReadAsync(cancel);
+        if (stored.Holder is null)
+        {
+            // A unit that keeps failing is active now and then, so it takes two good looks. A machine with an order may still go down.
+            string[] recovered = [.. new Gate(snapshot, members, stored).Recovered.Where(id => !IsRebooting(id))];
+            await registry.Gate.ForgetAsync(recovered.Intersect(_recovered), cancel);
+            _recovered = [.. recovered.Except(_recovered)];
+        }
+
+        bool IsRebooting(string id) => snapshot.Drains.GetValueOrDefault(id)?.Reboot is not null;
     }
 }

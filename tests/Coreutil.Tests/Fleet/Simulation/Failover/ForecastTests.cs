@@ -79,13 +79,16 @@ public sealed class ForecastTests
     }
 
     [Theory]
-    [InlineData("m2", Recovery.Machine)]
-    [InlineData("m2 m3", Recovery.Address)]
-    public async Task A_site_falls_with_its_ingress(string ingresses, Recovery expected)
+    [InlineData("m2", "m1", Recovery.Machine)]
+    [InlineData("m2 m3", "m1", Recovery.Address)]
+    [InlineData("m2 m3", "m3", Recovery.Machine)]
+    [InlineData("m2 m3", "m2 m3", Recovery.Address)]
+    public async Task A_site_falls_with_its_ingress(string ingresses, string withLostLink, Recovery expected)
     {
         var cluster = new SketchedCluster();
         cluster.Run("web", ScriptedFleet.Text("web", Web));
         cluster.ChangeMachines(ingresses, machine => machine with { Ingress = new(80, 443, false, null) });
+        cluster.ChangeMachines(withLostLink, machine => machine with { Vitals = machine.Vitals with { DownLinks = ["eth0"] } });
 
         var loss = Assert.Single(await cluster.Operations.ForecastAsync("m2", TestContext.Current.CancellationToken));
         Assert.Equal(expected, Assert.Single(loss.Outages).Recovery);

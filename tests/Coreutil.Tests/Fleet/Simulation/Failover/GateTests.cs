@@ -36,6 +36,19 @@ public sealed class GateTests
     }
 
     [Theory]
+    [InlineData("+++", "m1", true)]
+    [InlineData("+++", "m2", false)]
+    [InlineData("+++++", "m1", false)]
+    public void A_member_stays_if_the_others_do_not_reach_each_other(string health, string machine, bool isNeeded)
+    {
+        var members = Etcd(health).Members;
+        var quorum = new Quorum(_cluster.Registry, EtcdHealth.Of(members.SetItem(1, members[1] with { Unheard = members[2].Id })));
+
+        Assert.Equal(isNeeded, quorum.WhyNeeded(machine)?.EndsWith("do not reach each other", StringComparison.Ordinal) == true);
+        Assert.Equal(isNeeded, quorum.WhyLost([machine]) is not null);
+    }
+
+    [Theory]
     [InlineData("+++", 0, "m1", false)]
     [InlineData("+++", 0, "m1 m2", true)]
     [InlineData("++-", 0, "m1", true)]

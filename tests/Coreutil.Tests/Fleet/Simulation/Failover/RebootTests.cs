@@ -91,6 +91,7 @@ public sealed class RebootTests : IDisposable
         }
 
         Fleet.Until(() => Fleet.Registry.Drains.IsEmpty);
+        Fleet.Until(() => Fleet.Store[Fleet.Paths.Baseline("m1")] is null);
         Fleet.Type("reboot m2");
         Assert.Equal(["m1", "m2"], _site.Reboots);
     }
