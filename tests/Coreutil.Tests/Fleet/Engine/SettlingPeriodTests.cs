@@ -11,10 +11,10 @@ public sealed class SettlingPeriodTests
     {
         var fleet = new SketchedCluster();
         var period = new SettlingPeriod(fleet.Writer, TimeSpan.FromSeconds(30), fleet.Time);
-        await period.FollowAsync(new() { IsSettling = true }, term: 1, TestContext.Current.CancellationToken);
+        await period.FollowAsync(new() { IsSettling = true }, late: [], term: 1, TestContext.Current.CancellationToken);
 
         fleet.Time.Advance(TimeSpan.FromSeconds(30));
-        await period.FollowAsync(fleet.Written, laterTerm, TestContext.Current.CancellationToken);
+        await period.FollowAsync(fleet.Written, late: [], laterTerm, TestContext.Current.CancellationToken);
 
         Assert.Equal(isStillSettling, fleet.Store[fleet.Paths.Unsettled] is not null);
     }
