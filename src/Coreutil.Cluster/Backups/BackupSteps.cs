@@ -147,7 +147,7 @@ public sealed class BackupSteps(int? keep, ProgressLine? progress, TimeProvider 
             throw new BackupException($"etcd must run and have a quorum: {failure.Message}", failure);
         }
 
-        PrivateFiles.CopyAll(machine.Files.Location, Path.Combine(folder, Backup.KeysFolder));
+        machine.Files.CopyTo(Path.Combine(folder, Backup.KeysFolder));
         foreach (string file in machine.SettingsFiles.Where(File.Exists))
         {
             PrivateFiles.CopyFile(file, Path.Join(folder, Backup.SettingsFolder, file));

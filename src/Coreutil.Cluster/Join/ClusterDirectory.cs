@@ -184,6 +184,22 @@ public sealed class ClusterDirectory(string dataDirectory)
         }
     }
 
+    /// <summary>Copies the files for a backup. The caller syncs their names.</summary>
+    internal void CopyTo(string target)
+    {
+        foreach (string name in PrivateFiles.List(Location).Where(name => name != SpareCopy.FileName))
+        {
+            try
+            {
+                PrivateFiles.CopyFile(PathOf(name), Path.Combine(target, name), Durability.OldOrNew);
+            }
+            catch (FileNotFoundException)
+            {
+                // A join that has just ended removes its stage.
+            }
+        }
+    }
+
     public void Publish(IPAddress address) => Write("address", address.ToString());
 
     /// <summary>Returns a random number that stays the same until this machine has joined. See <see cref="JoinRequest"/>.</summary>
@@ -298,7 +314,7 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     private void Delete(string name)
     {
-        if (File.Exists(PathOf(name)))
+        if (Path.Exists(PathOf(name)))
         {
             Change(name, () =>
             {

@@ -12,7 +12,9 @@ namespace Coreutil.Cluster.Join;
 /// <param name="names">The files in the directory that are copied if they exist.</param>
 internal sealed class SpareCopy(string directory, string[] names)
 {
-    private string Location => Path.Combine(directory, "spare");
+    public const string FileName = "spare";
+
+    private string Location => Path.Combine(directory, FileName);
 
     public bool Covers(string name) => names.Contains(name);
 

@@ -1,5 +1,6 @@
 using Coreutil.Cluster.Access;
 using Coreutil.Etcd.Server;
+using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Cluster.Node;
@@ -7,11 +8,16 @@ namespace Coreutil.Cluster.Node;
 /// <summary>The etcd of a node: a member, or the proxy of a worker.</summary>
 public sealed class NodeStore : IAsyncDisposable
 {
-    private readonly IAsyncDisposable _running;
+    private static readonly TimeSpan _restartPause = TimeSpan.FromSeconds(1);
 
-    private NodeStore(IAsyncDisposable running) => _running = running;
+    private readonly NodeMember _member;
+    private readonly ILogger _log;
+    private readonly TimeProvider _time;
+    private volatile IAsyncDisposable? _running;
 
-    /// <summary>Null on a worker.</summary>
+    private NodeStore(NodeMember member, ILogger log, TimeProvider time) => (_member, _log, _time) = (member, log, time);
+
+    /// <summary>Null on a worker, and while the member starts again.</summary>
     public EtcdServer? Server => _running as EtcdServer;
 
     /// <summary>True if the member has ended because the cluster has removed it.</summary>
@@ -19,14 +25,41 @@ public sealed class NodeStore : IAsyncDisposable
 
     public static async Task<NodeStore> StartAsync(NodeMember member, ILogger log, TimeProvider time, CancellationToken cancel)
     {
-        var (config, roster) = (member.ReadEtcdConfig(), member.Files.Roster!);
-        return roster.Own.IsWorker
-            ? new(await WorkerProxy.StartAsync(config, roster, log, time, cancel))
-            : new(await new MemberRefill(roster, member.Files.OtherMembers, "node", log, time).StartAsync(config, cancel));
+        var store = new NodeStore(member, log, time);
+        await store.StartAsync(cancel);
+        return store;
     }
 
-    /// <summary>A proxy never ends by itself.</summary>
-    public Task WaitForEndAsync(CancellationToken cancel) => (Server?.Completion ?? new TaskCompletionSource().Task).WaitAsync(cancel);
+    /// <summary>A proxy never ends by itself. A member that finds that it has lost entries starts again, because that refills it.</summary>
+    public async Task WaitForEndAsync(CancellationToken cancel)
+    {
+        for (; ; )
+        {
+            try
+            {
+                await (Server?.Completion ?? new TaskCompletionSource().Task).WaitAsync(cancel);
+                return;
+            }
+            catch (RaftException lost) when (lost.Loss is not null)
+            {
+                await DisposeAsync();
+                await Task.Delay(_restartPause, _time, cancel);
+                await StartAsync(cancel);
+            }
+        }
+    }
 
-    public ValueTask DisposeAsync() => _running.DisposeAsync();
+    public ValueTask DisposeAsync() => Interlocked.Exchange(ref _running, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private async Task StartAsync(CancellationToken cancel)
+    {
+        var (config, roster) = (_member.ReadEtcdConfig(), _member.Files.Roster!);
+        if (roster.Own.IsWorker)
+        {
+            _running = await WorkerProxy.StartAsync(config, roster, _log, _time, cancel);
+            return;
+        }
+
+        _running = await new MemberRefill(roster, _member.Files.OtherMembers, "node", _log, _time).StartAsync(config, cancel);
+    }
 }

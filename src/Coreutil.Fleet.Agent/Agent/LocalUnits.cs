@@ -97,7 +97,8 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             Service = service.EndpointPort is not null && LoadedText.PortOf(loaded) is { } port ? service.WithPort(port) : service,
             Application = requirements.Application,
             Data = requirements.Data,
-            NeedsGuard = requirements.IsStrict && UnitName.Suffix(name) == "service" && NamedData.WrittenPlaces(requirements.Data) is not [],
+            NeedsGuard = requirements.IsStrict && UnitName.Suffix(name) == "service"
+                && NamedData.WrittenPlaces(requirements.Data) is not [],
             Triggered = requirements.Triggered,
             IsPersistent = TimerSchedule.IsPersistent(file),
             Needs = requirements.Needs,

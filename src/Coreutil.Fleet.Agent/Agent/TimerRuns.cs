@@ -68,7 +68,8 @@ internal sealed class TimerRuns(
         var run = times.Last is { } last && record.IsNew(last) ? new(machineId, last, RunResult.Running) : record.Last;
         if (run is { Result: RunResult.Running } && run.Machine == machineId)
         {
-            run = await ends.OfTriggerAsync(name, unit.Triggered!, run, isStopping, cancel) ?? (isStopping ? run.Lose(RunEnds.Stopped) : run);
+            run = await ends.OfTriggerAsync(name, unit.Triggered!, run, isStopping, cancel)
+                ?? (isStopping ? run.Lose(RunEnds.Stopped) : run);
             times = await ReadTimesAsync(name, cancel);
         }
 

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 

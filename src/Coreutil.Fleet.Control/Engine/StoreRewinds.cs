@@ -15,10 +15,14 @@ internal sealed class StoreRewinds(IRegistry registry, TimeProvider time)
     /// <summary>Call it also while another machine leads, so that the runs which begin later do not count as old ones.</summary>
     public void Look()
     {
-        if (_replaced.IsCancellationRequested)
+        // A client that has not found the API of its store yet has no token.
+        var present = registry.Replaced;
+        if (present != _replaced && _replaced.CanBeCanceled)
         {
-            (_replaced, _noticed) = (registry.Replaced, time.GetUtcNow());
+            _noticed = time.GetUtcNow();
         }
+
+        _replaced = present;
     }
 
     /// <summary>Returns the index of the last write, or 0 without one.</summary>

@@ -30,8 +30,8 @@ public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
     }
 
     /// <summary>
-    /// Names an ill member or a cut link if the others would have no quorum without the machine's member. It returns null for an etcd of one or two
-    /// healthy members, because that has no better moment.
+    /// Names an ill member or a cut link if the others would have no quorum without the machine's member. It returns null for an etcd of
+    /// one or two healthy members, because that has no better moment.
     /// </summary>
     /// <param name="isRemoved">The member leaves for good, so the quorum is that of the others.</param>
     public string? WhyNeeded(string machineId, bool isRemoved = false)

@@ -57,6 +57,7 @@ internal sealed partial class DamageSite(FaultyNetwork faults) : IAsyncDisposabl
             echo ETCD_SNAPSHOT_COUNT=200 >>/etc/default/etcd
             mkdir -p /var/lib/disk/db; echo 300 >/var/lib/disk/db/rows
             """);
+        await Task.WhenAll(hosts[..2].Select(host => host.ShellAsync("systemctl enable --now docker")));
         await First.ShellAsync("coreutil setup");
         await SetupTests.JoinAsync(First, hosts[1..]);
         await First.TypeAsync(Deploy);

@@ -14,9 +14,10 @@ public sealed class DamageTests
     private const string Cache = "/var/cache/fleet";
     private const string DiskId = $"{Fleet}/disk-id";
 
-    /// <summary>Changes the bit in the middle of what the file has before any zeros at its end.</summary>
+    /// <summary>Changes a bit in the middle of the file. It skips zeros, which mean nothing between the batches of a log.</summary>
     private const string Flip = """
-        perl -e 'open F, "+<", shift or die; $_ = join "", <F>; s/\0+\z//; $at = int length($_) / 2;
+        perl -e 'open F, "+<", shift or die; $_ = join "", <F>; chop while substr($_, -1) eq "\0"; $at = int length($_) / 2;
+          $at++ while substr($_, $at, 1) eq "\0";
           seek F, $at, 0; print F chr(1 ^ ord substr $_, $at, 1)' $file
         """;
 

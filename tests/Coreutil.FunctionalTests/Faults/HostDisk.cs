@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Coreutil.FunctionalTests.Faults;
 
 /// <summary>
-/// An ext4 or XFS on a loop image, which fails like a real disk. Each fault first proves that it meets this image, because it would be the end
-/// of the machine that runs the tests if it met that machine's own file system.
+/// An ext4 or XFS on a loop image, which fails like a real disk. Each fault first proves that it meets this image, because it would be the
+/// end of the machine that runs the tests if it met that machine's own file system.
 /// </summary>
 internal sealed partial class HostDisk : IAsyncDisposable
 {

@@ -24,7 +24,12 @@ public sealed class HostProgramTests : IDisposable
     public HostProgramTests()
     {
         var engine = new MachineEngine(new() { StateDirectory = _directory, ContainerEngine = "podman" });
-        _images = new(engine, null!, new(_time), _directory, null!) { MachineId = "m1", Volumes = null!, Damage = null! };
+        _images = new(engine, null!, new(_time), _directory, null!)
+        {
+            MachineId = "m1",
+            Volumes = null!,
+            Damage = new(_directory, "boot"),
+        };
         Environment.SetEnvironmentVariable("PATH", _directory);
     }
 

@@ -52,7 +52,8 @@ internal sealed record CopyMark(int Generation, Dictionary<string, string> Ident
         return replaced is null ? null : $"{replaced} was deleted or replaced since the last backup";
 
         // A directory that was missing has an empty mark.
-        bool IsReplaced(string key) => mark.Identities.TryGetValue(key, out string? known) && !(present[key]?.Matches(known) ?? known == "");
+        bool IsReplaced(string key) =>
+            mark.Identities.TryGetValue(key, out string? known) && !(present[key]?.Matches(known) ?? known == "");
     }
 
     /// <summary>It leaves an equal file alone, so that data can leave a full disk.</summary>

@@ -31,7 +31,7 @@ public sealed record DataRequest(string Id, DataRunKind Kind, string Unit)
     /// <summary>A backup accepts the present files, a restore passes over a silent machine, and a move may leave files behind.</summary>
     public bool IsForced { get; init; }
 
-    /// <summary>Refuses unknown files at the destination even if <see cref="IsForced"/>. Nobody has looked at those of many units.</summary>
+    /// <summary>Refuses unknown files at the destination even if <see cref="IsForced"/>, which then only passes a machine.</summary>
     public bool KeepsUnknownFiles { get; init; }
 
     public bool IsDryRun { get; init; }

@@ -20,7 +20,6 @@ using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
-using Coreutil.Raft;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Processes;
 using Microsoft.Extensions.Logging;
@@ -37,16 +36,7 @@ internal static partial class NodeCommand
         using var logs = LineLoggerProvider.CreateFactory(context.Error, FormatLine, LogLevel.Information, context.Time);
         try
         {
-            try
-            {
-                await RunPartsAsync(context, request, logs, cancel);
-            }
-            catch (RaftException lost) when (lost.Loss is not null)
-            {
-                // The member has recorded its loss, so its next start refills it. No supervisor may be there to cause that start.
-                await RunPartsAsync(context, request, logs, cancel);
-            }
-
+            await RunPartsAsync(context, request, logs, cancel);
             return ExitCode.Success;
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
@@ -54,7 +44,7 @@ internal static partial class NodeCommand
             return ExitCode.Success;
         }
         catch (Exception refused) when (refused is JoinException or EtcdStartException or FleetStartException or UnitdException
-            or BackupException or ConfdException or TlsFilesException or RaftException or IOException or UnauthorizedAccessException)
+            or BackupException or ConfdException or TlsFilesException or IOException or UnauthorizedAccessException)
         {
             await context.Error.WriteLineAsync($"node: {refused.Reason()}");
             return ExitCode.Failure;

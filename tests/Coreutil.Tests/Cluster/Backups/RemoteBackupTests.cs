@@ -3,6 +3,7 @@ using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Backups;
@@ -97,7 +98,7 @@ public sealed class RemoteBackupTests : IAsyncLifetime
     {
         await SetSecretAsync("keys");
         await _remote.ChooseAsync("keys");
-        _vault.Lists([.. Enumerable.Range(1, 3).Select(ScriptedRestic.Snapshot)]);
+        ListDailySnapshots(cluster: null);
         _vault.On("forget", "exit 1");
 
         var result = await _remote.UploadAsync(new(_vault.Data, [], isWhole ? [] : ["lost"]));
@@ -113,13 +114,7 @@ public sealed class RemoteBackupTests : IAsyncLifetime
         await _keys.SetAsync(_store.Paths.Epoch, "name", new(), Cancel);
         await SetSecretAsync("keys");
         await _remote.ChooseAsync("keys");
-        string cluster = _keys.ReadRegistry(_store.Paths).Lineage[0];
-        var own = Enumerable.Range(10, 33).Select(day => ScriptedRestic.Snapshot(day) with
-        {
-            Cluster = cluster,
-            Time = DateTimeOffset.UtcNow.AddDays(day - 43),
-        });
-        _vault.Lists([ScriptedRestic.Snapshot(1), ScriptedRestic.Snapshot(2), .. own]);
+        ListDailySnapshots(_keys.ReadRegistry(_store.Paths).Lineage[0], ScriptedRestic.Snapshot(1), ScriptedRestic.Snapshot(2));
         _vault.On("dump", $"[ $5 != 00000002 ] || cat {_nodes.Request("a").DataDirectory}/cluster/trusted.pem");
 
         await _remote.UploadAsync(new(_vault.Data, [], []));
@@ -197,6 +192,12 @@ public sealed class RemoteBackupTests : IAsyncLifetime
 
             return attempts;
         }
+    }
+
+    private void ListDailySnapshots(string? cluster, params DataSnapshot[] older)
+    {
+        var times = Enumerable.Range(1, 33).Select(age => DateTimeOffset.UtcNow.AddDays(-age));
+        _vault.Lists([.. older, .. times.Select((time, at) => ScriptedRestic.Snapshot(100 + at) with { Cluster = cluster, Time = time })]);
     }
 
     private async Task SetSecretAsync(string name, string password = "same")

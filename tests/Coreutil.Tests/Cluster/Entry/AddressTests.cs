@@ -63,7 +63,7 @@ public sealed class AddressTests : IAsyncDisposable
         var files = new ClusterDirectory(node.DataDirectory);
         await PrepareAsync(node);
         Assert.False(files.Roster!.HasLostAddress());
-        await File.WriteAllTextAsync(files.RosterPath, (files.Roster with { IsAddressLocal = true }).ToJson(), Cancel);
+        await WriteRosterAsync(files, files.Roster with { IsAddressLocal = true });
 
         await _nodes.StartAsync(node with { Metrics = new(node.Member.Address, node.Member.JoinPort), Group = "no-such-group" });
         await StartUnitAsync(node, "a.service", new("X-Fleet", "Announce", "/svc/a"), new("X-Fleet", "AnnouncePort", "80"));
@@ -86,7 +86,7 @@ public sealed class AddressTests : IAsyncDisposable
         await PrepareAsync(node);
         var files = new ClusterDirectory(node.DataDirectory);
         files.Publish(node.Member.Address);
-        await File.WriteAllTextAsync(files.RosterPath, (files.Roster! with { IsAddressLocal = wasLocal }).ToJson(), Cancel);
+        await WriteRosterAsync(files, files.Roster! with { IsAddressLocal = wasLocal });
         var choices = new MemberChoices(JoinTarget.Parse($"127.0.0.1:{node.Member.JoinPort}", new('a', 96)), null, null);
 
         Assert.Equal(chosen, $"{choices.FindAddress(files)}");
@@ -120,6 +120,13 @@ public sealed class AddressTests : IAsyncDisposable
         var addresses = all.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPAddress.Parse);
 
         Assert.Equal(chosen, $"{LocalAddress.Choose([.. addresses], IPAddress.Parse(ofRoute))}");
+    }
+
+    /// <summary>The spare copy would undo the change.</summary>
+    private static Task WriteRosterAsync(ClusterDirectory files, RosterFile roster)
+    {
+        File.Delete(Path.Combine(files.Location, SpareCopy.FileName));
+        return File.WriteAllTextAsync(files.RosterPath, roster.ToJson(), Cancel);
     }
 
     private static NodeRequest At(NodeRequest node, string address) =>

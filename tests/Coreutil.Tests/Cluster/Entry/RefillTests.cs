@@ -89,7 +89,10 @@ public sealed class RefillTests : IAsyncDisposable
     {
         string segment = Directory.GetFiles($"{MemberOf(node)}/wal", "*.wal").Single();
         byte[] bytes = File.ReadAllBytes(segment);
-        bytes[Array.FindLastIndex(bytes, one => one != 0) / 2] ^= 1;
+        int middle = Array.FindLastIndex(bytes, one => one != 0) / 2;
+
+        // The zeros between the batches have no meaning.
+        bytes[Array.FindIndex(bytes, middle, one => one != 0)] ^= 1;
         File.WriteAllBytes(segment, bytes);
     }
 
@@ -99,6 +102,7 @@ public sealed class RefillTests : IAsyncDisposable
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         limit.CancelAfter(TimeSpan.FromMinutes(1));
         Assert.True(await NodeCommand.RunAsync(Context(TextWriter.Null, log), node, limit.Token) == 1, log.ToString());
+        TestContext.Current.TestOutputHelper!.WriteLine(log.ToString());
         return log.ToString();
     }
 
@@ -154,11 +158,13 @@ public sealed class RefillTests : IAsyncDisposable
 
         await _nodes.StartAsync(node);
 
+        await Eventually.IsTrueAsync(
+            () => _nodes[node].Log.ToString().Contains(reason, StringComparison.Ordinal), _nodes[node].Log.ToString);
         await AwaitNewVoterAsync(witness, node, before);
         using var api = ApiOf(node);
         await api.UntilServingAsync(machine => machine.Id == IdOf(node));
         Assert.Equal(reason, (await own.Keys.GetAsync("/acknowledged", new(IsQuorum: true), Cancel)).Node.Value);
         var note = await own.Keys.GetAsync(own.Paths.Refill(IdOf(node)), new(), Cancel);
-        Assert.EndsWith(reason, note.Node.Value, StringComparison.Ordinal);
+        Assert.Contains(reason, note.Node.Value, StringComparison.Ordinal);
     }
 }

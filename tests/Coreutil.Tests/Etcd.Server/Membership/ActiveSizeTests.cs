@@ -46,7 +46,8 @@ public sealed class ActiveSizeTests : IAsyncLifetime
         Assert.Equal(2, Members);
         await LookAsync(times: 1);
 
-        Assert.Equal(1, Members);
+        // The timeout of the removal looks like the next pause.
+        await Eventually.IsTrueAsync(() => Members == 1, "the lost member stays");
     }
 
     [Fact]

@@ -83,7 +83,8 @@ public sealed class UnitRunsTests : IAsyncDisposable
         _machine.Manager.EndStart(Unit, StartResult.Done);
         (_machine.Manager.LastRun, _machine.Manager.WasSkipped) = (new(Now.AddSeconds(failedAfter), ExitCode: 1), true);
 
-        Assert.Equal(result, (await Ends.OfStartAsync(Unit, new(FakeMachine.Id, Now, RunResult.Running), isStopping: false, Cancel))?.Result);
+        var end = await Ends.OfStartAsync(Unit, new(FakeMachine.Id, Now, RunResult.Running), isStopping: false, Cancel);
+        Assert.Equal(result, end?.Result);
     }
 
     [Fact]

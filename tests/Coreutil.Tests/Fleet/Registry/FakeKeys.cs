@@ -19,6 +19,7 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     private readonly ListingParser _parser = new();
     private TaskCompletionSource _happened = Waiting.NewSignal();
     private volatile CancellationTokenSource _replaced = new();
+    private CancellationTokenSource _restored = new();
     private ulong _index;
     private volatile bool _isWatchHeld;
     private volatile Exception? _failure;
@@ -146,7 +147,10 @@ internal sealed class FakeKeys(TimeProvider? time = null) : IKeysApi
     }
 
     /// <summary>Tells the clients that the present keys are those of a restored snapshot.</summary>
-    public void AnnounceRestore() => Interlocked.Exchange(ref _replaced, new()).Cancel();
+    public void AnnounceRestore() => Interlocked.Exchange(ref _restored, new()).Cancel();
+
+    /// <summary>The <see cref="Replaced"/> of a simulated machine, which must notice a loss of all data without that help.</summary>
+    public CancellationToken Restored => _restored.Token;
 
     /// <summary>The real clients notice a replaced store by its indexes, so a watch need not have seen the outage.</summary>
     public CancellationToken Replaced => _replaced.Token;

@@ -25,6 +25,8 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
     private readonly List<TimeSpan> _heldSince = [];
     private (int Member, Task Thawed) _frozen = (0, Task.CompletedTask);
 
+    public CancellationToken Replaced => store.Restored;
+
     public bool ReportsExpiry => store.ReportsExpiry;
 
     /// <summary>The share of the writes that time out, because their answer or the write itself is late.</summary>

@@ -33,7 +33,7 @@ public sealed class StrictDataTests : IDisposable
     {
         _fleet.Machines[1].Metadata = _fleet.Machines[1].Metadata.Add("disk", "old");
         _fleet.Machines[2].Metadata = _fleet.Machines[2].Metadata.Add("disk", "new");
-        _fleet.Pass(30);
+        _fleet.RestartAll();
         _fleet.Type($"deploy {_fleet.Write("db.service", Service("Sticky=strict\nMachineMetadata=disk=old"))}");
         string deploy = $"deploy {_fleet.Write("db.service", Service("Sticky=strict\nMachineMetadata=disk=new"))}";
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 
-namespace Coreutil.Fleet.Backups;
+namespace Coreutil.Fleet.Backups.Work;
 
 /// <summary>Outlasts a rename of a directory and a reboot, but not a deletion. Its text is the mark that fleetd stores.</summary>
 /// <param name="Birth">Seconds since 1970 with nine decimals. Null if the file system does not keep that.</param>
