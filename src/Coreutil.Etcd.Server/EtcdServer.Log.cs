@@ -10,7 +10,10 @@ public sealed partial class EtcdServer
     [LoggerMessage(EventId = 2, Level = LogLevel.Information, Message = "etcdserver: recovered store at index {Index} from a snapshot and {Entries} log entries")]
     private static partial void LogRecovered(ILogger logger, ulong index, int entries);
 
-    [LoggerMessage(EventId = 3, Level = LogLevel.Warning, Message = "wal: a crash interrupted the last write to the log. The incomplete batch was never acknowledged and is removed. Copy of the damaged file: {File}")]
+    [LoggerMessage(
+        EventId = 3, Level = LogLevel.Warning,
+        Message = "wal: a crash interrupted the last write to the log, or the disk has lost its end. The incomplete batch is removed. "
+            + "Copy of the damaged file: {File}")]
     private static partial void LogTorn(ILogger logger, string file);
 
     [LoggerMessage(EventId = 13, Level = LogLevel.Warning, Message = "wal: {Remark}")]

@@ -78,6 +78,9 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     public Task StartAsync(string name, CancellationToken cancel) =>
         _isOlder ? Waited.StartAsync(name, cancel) : DemandAsync(new UnitdRequest { Verb = "start", Names = [name] }, cancel);
 
+    public Task ResetFailedAsync(string name, CancellationToken cancel) =>
+        DemandAsync(new UnitdRequest { Verb = "reset-failed", Names = [name] }, cancel);
+
     public Task StopAsync(string name, CancellationToken cancel)
     {
         Waited.Forget(name);

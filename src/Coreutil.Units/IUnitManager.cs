@@ -36,6 +36,9 @@ public interface IUnitManager
     /// <summary>Queues the stop job (mode replace) and returns. The manager forgets the result of the unit's last start.</summary>
     Task StopAsync(string name, CancellationToken cancel);
 
+    /// <summary>Forgets a failure of the unit, and the starts that count for its start limit.</summary>
+    Task ResetFailedAsync(string name, CancellationToken cancel);
+
     /// <summary>Returns the states of the units with one call. The state of an unknown unit is <c>not-found</c>.</summary>
     Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel);
 

@@ -5,6 +5,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Startup;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
 using Microsoft.Extensions.Logging;
@@ -37,7 +38,13 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
             return await StartAsIsAsync(config, file, cancel);
         }
 
-        if (EtcdServer.FindKnownDamage(config) is { } known && await TryRefillAsync(config, known, cancel) is { } refilled)
+        if (await TrySucceedAsync(config, cancel) is { } successor)
+        {
+            return successor;
+        }
+
+        bool isRemoved = RemovedMember.HasRunIn(config);
+        if (!isRemoved && EtcdServer.FindKnownDamage(config) is { } known && await TryRefillAsync(config, known, cancel) is { } refilled)
         {
             return refilled;
         }
@@ -59,6 +66,29 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
             {
                 throw Refuse(damage, obstacle);
             }
+        }
+    }
+
+    /// <summary>
+    /// Returns a new member if the data is that of a removed one, although the machine has got a later one. That happens when a disk goes
+    /// back to a time before a refill. Returns null otherwise.
+    /// </summary>
+    public async Task<EtcdServer?> TrySucceedAsync(EtcdConfig config, CancellationToken cancel)
+    {
+        if (others.Length == 0 || !RemovedMember.HasRunIn(config))
+        {
+            return null;
+        }
+
+        try
+        {
+            string removed = DataDirectoryBackup.ReadMemberId(config.EffectiveDataDirectory, config.WalDirectory);
+            return await RefillAsync(config, "its data is from before its last refill", cancel, removed);
+        }
+        catch (Exception obstacle) when (obstacle is JoinException or IOException)
+        {
+            // Most likely the machine itself was removed, which the caller reports.
+            return null;
         }
     }
 
@@ -102,7 +132,8 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
     }
 
     /// <exception cref="JoinException">The other members do not allow it at present.</exception>
-    private async Task<EtcdServer> RefillAsync(EtcdConfig config, string damage, CancellationToken cancel)
+    /// <param name="removed">The ID of a member that the others must no longer have.</param>
+    private async Task<EtcdServer> RefillAsync(EtcdConfig config, string damage, CancellationToken cancel, string? removed = null)
     {
         using var http = new EtcdHttpClient(new()
         {
@@ -118,6 +149,12 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
         try
         {
             (hosts, _) = await new RosterStore(new KeysApi(http), _paths).ReadMembersAsync(cancel);
+            string? recorded = Array.Find(hosts, host => host.Key == file.Own.Key)?.MemberId;
+            if (removed is not null && (recorded is null || recorded == removed))
+            {
+                throw new JoinException("this machine has no later member");
+            }
+
             members = await ReplaceAsync(http, config, hosts, damage, cancel);
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure))

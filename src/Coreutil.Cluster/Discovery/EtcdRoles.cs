@@ -33,7 +33,7 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
         {
             plan = plan.ProxyTo is { } peers
                 ? await RunProxyAsync(plan, peers, cancel)
-                : await RunMemberAsync(plan.Config, EtcdServer.StartAsync(plan.Config, logger, time, cancel), cancel);
+                : await RunMemberAsync(plan.Config, await EtcdServer.StartAsync(plan.Config, logger, time, cancel), cancel);
         }
     }
 
@@ -54,15 +54,7 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
     {
         if (!roster.Own.IsWorker)
         {
-            var plan = await FindFirstRoleAsync(config, joining, cancel);
-            if (!RemovedMember.HasRunIn(config))
-            {
-                // etcd cannot read the files of root, so systemd puts a copy of the last seen members beside the roster.
-                var others = roster.ListOtherMembers(Path.Join(Path.GetDirectoryName(joining.RosterFile), InstalledServices.SeenMembers));
-                var refill = new MemberRefill(roster, others, "setup", logger, time);
-                await RunMemberAsync(plan.Config, refill.StartAsync(plan.Config, cancel), cancel);
-            }
-
+            await RunMembersAsync((await FindFirstRoleAsync(config, joining, cancel)).Config, joining, roster, cancel);
             await RemovedMember.RunAsync(config, onReady, logger, time, cancel);
             return;
         }
@@ -71,6 +63,23 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
         {
             onReady();
             await Task.Delay(Timeout.InfiniteTimeSpan, time, cancel);
+        }
+    }
+
+    /// <summary>Returns when the cluster has removed this machine's member.</summary>
+    private async Task RunMembersAsync(EtcdConfig config, Joining joining, RosterFile roster, CancellationToken cancel)
+    {
+        // etcd cannot read the files of root, so systemd puts a copy of the last seen members beside the roster.
+        var others = roster.ListOtherMembers(Path.Join(Path.GetDirectoryName(joining.RosterFile), InstalledServices.SeenMembers));
+        var refill = new MemberRefill(roster, others, "setup", logger, time);
+        if (!RemovedMember.HasRunIn(config))
+        {
+            await RunMemberAsync(config, await refill.StartAsync(config, cancel), cancel);
+        }
+
+        while (await refill.TrySucceedAsync(config, cancel) is { } successor)
+        {
+            await RunMemberAsync(config, successor, cancel);
         }
     }
 
@@ -117,10 +126,10 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
     /// <summary>
     /// Runs a member. Returns the next role: a standby like in etcd 0.4, if the cluster removed this member because of its settings.
     /// </summary>
-    private async Task<JoinPlan?> RunMemberAsync(EtcdConfig config, Task<EtcdServer> starting, CancellationToken cancel)
+    private async Task<JoinPlan?> RunMemberAsync(EtcdConfig config, EtcdServer server, CancellationToken cancel)
     {
         ImmutableArray<string>? standbyFor;
-        await using (var server = await starting)
+        await using (server)
         {
             _server = server;
             onReady();

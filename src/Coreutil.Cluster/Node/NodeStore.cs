@@ -21,7 +21,11 @@ public sealed class NodeStore : IAsyncDisposable
     public EtcdServer? Server => _running as EtcdServer;
 
     /// <summary>True if the member has ended because the cluster has removed it.</summary>
-    public bool IsRemoved => Server?.Completion.IsCompletedSuccessfully == true;
+    public bool IsRemoved
+    {
+        get => field || Server?.Completion.IsCompletedSuccessfully == true;
+        private set;
+    }
 
     public static async Task<NodeStore> StartAsync(NodeMember member, ILogger log, TimeProvider time, CancellationToken cancel)
     {
@@ -38,7 +42,15 @@ public sealed class NodeStore : IAsyncDisposable
             try
             {
                 await (Server?.Completion ?? new TaskCompletionSource().Task).WaitAsync(cancel);
-                return;
+                IsRemoved = true;
+                await DisposeAsync();
+                _running = await NewRefill().TrySucceedAsync(_member.ReadEtcdConfig(), cancel);
+                if (_running is null)
+                {
+                    return;
+                }
+
+                IsRemoved = false;
             }
             catch (RaftException lost) when (lost.Loss is not null)
             {
@@ -60,6 +72,8 @@ public sealed class NodeStore : IAsyncDisposable
             return;
         }
 
-        _running = await new MemberRefill(roster, _member.Files.OtherMembers, "node", _log, _time).StartAsync(config, cancel);
+        _running = await NewRefill().StartAsync(config, cancel);
     }
+
+    private MemberRefill NewRefill() => new(_member.Files.Roster!, _member.Files.OtherMembers, "node", _log, _time);
 }

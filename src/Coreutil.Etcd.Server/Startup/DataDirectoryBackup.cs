@@ -156,6 +156,14 @@ public static class DataDirectoryBackup
         }
     }
 
+    /// <summary>Returns the ID of the member whose data this is, as the API writes it.</summary>
+    /// <exception cref="IOException">The data is missing or damaged.</exception>
+    public static string ReadMemberId(string dataDirectory, string walDirectory)
+    {
+        var stored = ReadComplete(WalOf(dataDirectory, walDirectory), Path.Combine(dataDirectory, "member", "snap"));
+        return $"{MemberIdentity.Parse(stored.Log.Writer).Member:x}";
+    }
+
     private static StoredData ReadComplete(string segments, string snapshots)
     {
         using var directory = new WalDirectory(segments);

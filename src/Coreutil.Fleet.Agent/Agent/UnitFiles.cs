@@ -82,7 +82,7 @@ public sealed class UnitFiles(
             }
             else if (held.Contains(unit.Name))
             {
-                await failures.TryAsync(new("release", unit.Name), () => Guards!.Release(unit.Name));
+                await failures.TryAsync(new("release", unit.Name), () => Guards!.ReleaseAsync(unit.Name, cancel));
             }
         }
 

@@ -25,8 +25,12 @@ public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnit
         guard.Keep([.. current.Keys, .. orders.Units.Select(unit => unit.Name)], [.. orders.Copies]);
     }
 
-    /// <summary>Call it when a held unit has its data again.</summary>
-    public void Release(string name) => guard.Release(name);
+    /// <summary>Call it when a held unit has its data again. The refused starts may have used up its start limit.</summary>
+    public async Task ReleaseAsync(string name, CancellationToken cancel)
+    {
+        await manager.ResetFailedAsync(name, cancel);
+        guard.Release(name);
+    }
 
     /// <summary>Returns the file with its guard, if the unit needs one.</summary>
     public string Complete(string name, string loaded)

@@ -21,6 +21,7 @@ public sealed class StartGuard(string directory, string program)
 {
     private const string Extension = ".guard";
     private const string HeldName = "held";
+    private const string StartedName = "started";
 
     private HashSet<string> _units = [];
     private HashSet<RecordedCopy>? _copies;
@@ -32,6 +33,7 @@ public sealed class StartGuard(string directory, string program)
         try
         {
             SetHeld(folder, isHeld: path is not null);
+            File.WriteAllBytes(Path.Combine(folder, StartedName), []);
         }
         catch (Exception failure) when (Disk.IsFailure(failure))
         {
@@ -94,6 +96,19 @@ public sealed class StartGuard(string directory, string program)
 
     /// <summary>True if the last start of the unit was refused.</summary>
     public bool IsHeld(string unit) => File.Exists(Path.Combine(FolderOf(unit), HeldName));
+
+    /// <summary>True if the unit was started since the last call. A short run may begin and end between two looks at its state.</summary>
+    public bool TakeStart(string unit)
+    {
+        string mark = Path.Combine(FolderOf(unit), StartedName);
+        if (!File.Exists(mark))
+        {
+            return false;
+        }
+
+        File.Delete(mark);
+        return true;
+    }
 
     public void Release(string unit) => SetHeld(FolderOf(unit), isHeld: false);
 

@@ -66,10 +66,11 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     /// <summary>Call it before the state is published, so that a user's next step after a stop finds the note.</summary>
     public async Task ObserveAsync(string unit, bool isUp, CancellationToken cancel)
     {
+        bool hasRun = !isUp && _copies.Contains(unit) && Starts?.TakeStart(unit) == true;
         foreach (var copy in _copies[unit])
         {
             var phase = isUp ? Phase.Up : PhaseAfterEnd(unit);
-            if (!_noted.TryGetValue(copy, out var last) || last != phase)
+            if (hasRun || !_noted.TryGetValue(copy, out var last) || last != phase)
             {
                 _noted[copy] = phase;
                 await NoteAsync(copy, phase, cancel);

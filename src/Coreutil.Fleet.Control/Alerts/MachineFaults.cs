@@ -59,7 +59,7 @@ internal static class MachineFaults
     }
 
     private static Fault DescribeRefill(string id, string reason, AlertFacts facts) =>
-        AlertKind.MemberRefilled.Of(id, $"etcd on {facts.NameOf(id)} refills itself from the others, because {reason}", "fleetctl status");
+        AlertKind.MemberRefilled.Of(id, $"etcd on {facts.NameOf(id)} has had to refill itself, because {reason}", "journalctl -u etcd");
 
     /// <summary>True if a user has drained the machine, or its fleetd has ended in order and has asked the cluster to wait.</summary>
     private static bool IsExpectedBack(string id, RegistrySnapshot snapshot) =>

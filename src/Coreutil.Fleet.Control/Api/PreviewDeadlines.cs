@@ -10,8 +10,8 @@ namespace Coreutil.Fleet.Api;
 /// <summary>
 /// Gives the end of a preview a second witness, because neither a record nor a date is enough to delete data. Not thread-safe.
 /// <para>
-/// Each machine that can lead notes the latest deadline of each preview on its disk. A store that any tool has restored then shows an
-/// older record, whose deadline the machine suspends. It also measures the time that was left when it first saw a deadline, with a clock
+/// A machine that sees the store go back suspends all deadlines. In case it does not run then, it notes the latest deadline of each
+/// preview on its disk, and suspends an older record. It also measures the time that was left when it first saw a deadline, with a clock
 /// that no change of the date affects.
 /// </para>
 /// </summary>
@@ -27,8 +27,16 @@ public sealed class PreviewDeadlines(IRegistry registry, IKeysApi keys, Registry
     /// <summary>A restart of fleetd misses a deadline by less than this.</summary>
     private static readonly TimeSpan _shortAbsence = TimeSpan.FromMinutes(2);
 
+    /// <summary>In this time each other machine has compared the records with its notes.</summary>
+    private static readonly TimeSpan _objection = TimeSpan.FromSeconds(45);
+
+    private readonly RewindWatch _rewinds = new(registry);
     private readonly Dictionary<(string Id, DateTimeOffset Deadline), (long Seen, TimeSpan Left)> _countdowns = [];
     private List<Note> _notes = [.. (SmallFile.TryReadText(path) ?? "").Split('\n').Select(Note.Parse).OfType<Note>()];
+    private bool _isRewound;
+
+    /// <summary>True if the store has gone back, and no check has suspended its deadlines yet.</summary>
+    public bool IsRewound => _isRewound |= _rewinds.TakeNews();
 
     /// <summary>Reads the previews from the store, because a mirror may lag. Returns the applications that it has suspended.</summary>
     public async Task<string[]> CheckAsync(CancellationToken cancel)
@@ -37,24 +45,31 @@ public sealed class PreviewDeadlines(IRegistry registry, IKeysApi keys, Registry
         var records = SingleKeys.FilesOf(tree).Where(file => Path.GetFileName(file.Key) == "object");
         Preview[] previews = [.. records.Select(file => OperationJson.ReadPreview(file.Value)).OfType<Preview>()];
         var known = _notes.DistinctBy(note => note.Id).ToDictionary(note => note.Id, StringComparer.Ordinal);
+        bool isRewound = IsRewound;
+        bool hasMissed = false;
         List<string> suspended = [];
         List<Note> present = [];
         foreach (var preview in previews)
         {
-            if (known.GetValueOrDefault(preview.Id) is not { } note || !note.Supersedes(preview))
+            // A later note stays until the next check has seen the suspension.
+            var later = known.GetValueOrDefault(preview.Id) is { } note && note.Supersedes(preview) ? note : null;
+            present.Add(later ?? new(preview.Id, preview.Renewals, preview.Deadline));
+            if (later is null && !(isRewound && preview is { IsActive: true, Deadline: not null }))
             {
-                present.Add(new(preview.Id, preview.Renewals, preview.Deadline));
                 continue;
             }
 
-            // The note stays until the next check has seen the suspension.
-            present.Add(note);
             if (await registry.ChangePreviewAsync(preview, preview with { Deadline = null }, cancel))
             {
                 suspended.Add(preview.App);
             }
+            else
+            {
+                hasMissed = true;
+            }
         }
 
+        _isRewound = isRewound && hasMissed;
         Count(previews);
         var gone = _notes.ExceptBy(previews.Select(preview => preview.Id), note => note.Id).Select(note => Note.Gone(note.Id));
         Save([.. present, .. gone.Take(MostGone)]);
@@ -64,14 +79,15 @@ public sealed class PreviewDeadlines(IRegistry registry, IKeysApi keys, Registry
     /// <summary>True if the last check has seen this deadline and no later one, and its time has really passed.</summary>
     public bool Confirms(Preview preview)
     {
-        bool isLatest = _notes.Contains(new(preview.Id, preview.Renewals, preview.Deadline));
+        bool isLatest = !IsRewound && _notes.Contains(new(preview.Id, preview.Renewals, preview.Deadline));
         return isLatest && preview.Deadline is { } deadline && _countdowns.TryGetValue((preview.Id, deadline), out var countdown)
             && time.GetElapsedTime(countdown.Seen) >= countdown.Left;
     }
 
     private void Count(Preview[] previews)
     {
-        var timed = previews.Where(preview => preview.Deadline is not null).ToDictionary(preview => (preview.Id, preview.Deadline!.Value));
+        var timed = previews.Where(preview => preview.Deadline is not null)
+            .ToDictionary(preview => (preview.Id, Deadline: preview.Deadline!.Value));
         foreach (var ended in _countdowns.Keys.Except(timed.Keys).ToArray())
         {
             _countdowns.Remove(ended);
@@ -79,10 +95,20 @@ public sealed class PreviewDeadlines(IRegistry registry, IKeysApi keys, Registry
 
         foreach (var (key, preview) in timed)
         {
-            var left = preview.Deadline!.Value - time.GetUtcNow();
-            left = left < -_shortAbsence ? _probation : left;
-            _countdowns.TryAdd(key, (time.GetTimestamp(), left < preview.Lifetime ? left : preview.Lifetime));
+            _countdowns.TryAdd(key, (time.GetTimestamp(), FindTimeLeft(preview, key.Deadline)));
         }
+    }
+
+    private TimeSpan FindTimeLeft(Preview preview, DateTimeOffset deadline)
+    {
+        var left = deadline - time.GetUtcNow();
+        if (left < TimeSpan.Zero && left >= -_shortAbsence)
+        {
+            return _objection;
+        }
+
+        left = left < TimeSpan.Zero ? _probation : left;
+        return left < preview.Lifetime ? left : preview.Lifetime;
     }
 
     /// <summary>The notes count even if the write fails, because the end of a preview may be what frees a full disk.</summary>

@@ -40,7 +40,7 @@ public sealed class PreviewLoop(
             using var pass = Progress.BeginPass();
             var previews = isLeader() && registry.IsLive ? registry.Snapshot.Previews : null;
             bool hasNews = previews is not null && !ReferenceEquals(previews, _checkedPreviews);
-            if (hasNews || time.GetElapsedTime(_checkedAt) >= _checkInterval)
+            if (hasNews || deadlines.IsRewound || time.GetElapsedTime(_checkedAt) >= _checkInterval)
             {
                 _checkedAt = time.GetTimestamp();
                 _checkedPreviews = await ExpectedFailure.TryAsync(CheckDeadlinesAsync(cancel)) ? previews : null;

@@ -9,20 +9,16 @@ namespace Coreutil.Fleet.Engine;
 /// </summary>
 internal sealed class StoreRewinds(IRegistry registry, TimeProvider time)
 {
-    private CancellationToken _replaced = registry.Replaced;
+    private readonly RewindWatch _watch = new(registry);
     private DateTimeOffset? _noticed;
 
     /// <summary>Call it also while another machine leads, so that the runs which begin later do not count as old ones.</summary>
     public void Look()
     {
-        // A client that has not found the API of its store yet has no token.
-        var present = registry.Replaced;
-        if (present != _replaced && _replaced.CanBeCanceled)
+        if (_watch.TakeNews())
         {
             _noticed = time.GetUtcNow();
         }
-
-        _replaced = present;
     }
 
     /// <summary>Returns the index of the last write, or 0 without one.</summary>

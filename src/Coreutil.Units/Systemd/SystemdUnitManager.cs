@@ -117,7 +117,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         }
 
         await CallAsync("unlink", name, () => _calls.DisableRuntimeAsync(name, cancel));
-        await IgnoreUnknownAsync(() => _calls.ResetFailedAsync(name, cancel), "reset", name);
+        await ResetFailedAsync(name, cancel);
         _starts.Jobs.Remove(name);
         _ends.Forget(name);
         _dropIns.Remove(name);
@@ -134,6 +134,9 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         _starts.Jobs.Reset(name);
         _starts.Jobs.Follow(name, await CallAsync("start", name, () => _calls.StartAsync(name, cancel)));
     }
+
+    public Task ResetFailedAsync(string name, CancellationToken cancel) =>
+        IgnoreUnknownAsync(() => _calls.ResetFailedAsync(name, cancel), "reset", name);
 
     public Task StopAsync(string name, CancellationToken cancel)
     {

@@ -10,7 +10,7 @@ internal sealed partial class DamageSite(FaultyNetwork faults) : IAsyncDisposabl
 {
     /// <summary>Each program notes what it has found at its start, so a start on wrong files cannot pass unseen.</summary>
     private const string Deploy = """
-        onVictim="MachineID=$(fleetctl list-machines --full | grep -F 10.0.0.2 | cut -f1)"
+        onVictim="MachineID=$(fleetctl list-machines --full | grep ^2 | cut -f1)"
         mkdir -p site/app preview
         printf 'echo "web %s" >>/var/log/starts; exec sleep 1000\n' "$(seq -s '' 100)" >site/app/run
         printf '%s\n' [Service] 'ExecStart=/bin/sh ${FETCH_DIRECTORY}/run' Restart=always [X-Fleet] Fetch=./app Credential=word \
@@ -74,7 +74,12 @@ internal sealed partial class DamageSite(FaultyNetwork faults) : IAsyncDisposabl
             {script}
             : >/var/log/starts; sync --file-system /root
             """);
+        string id = (await Victim.ShellAsync("cat /etc/machine-id")).Trim();
         var boot = await faults[2].CutPowerAsync();
+
+        // A real boot takes so long that the registration expires.
+        string registration = $"/_coreos.com/fleet/machines/{id}/object";
+        await First.UntilAsync($"etcdctl --endpoints unix:///run/etcd-root/etcd.sock rm {registration}; ! etcdctl get {registration}");
         await boot();
     }
 

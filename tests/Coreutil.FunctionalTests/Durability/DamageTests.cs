@@ -21,7 +21,8 @@ public sealed class DamageTests
           seek F, $at, 0; print F chr(1 ^ ord substr $_, $at, 1)' $file
         """;
 
-    private static readonly (string Name, string Script)[] _damages = [("flip", Flip), ("empty", ": >$file"), ("delete", "rm $file")];
+    private static readonly Dictionary<string, string> _damages =
+        new() { ["flip"] = Flip, ["empty"] = ": >$file", ["delete"] = "rm $file" };
 
     /// <summary>The snapshot comes first, because a refilled member has none at first.</summary>
     private static readonly string[] _kinds =
@@ -76,18 +77,18 @@ public sealed class DamageTests
         Assert.Equal("5000000\n", await site.Victim.UntilAsync("docker exec $(docker ps -q) /busybox tail -n 1 /large"));
     }
 
-    [Fact]
-    public async Task Each_kind_of_file_heals_or_raises_an_alert_with_a_command_that_works()
+    [Theory]
+    [InlineData("flip")]
+    [InlineData("empty")]
+    [InlineData("delete")]
+    public async Task Each_kind_of_file_heals_or_raises_an_alert_with_a_command_that_works(string damage)
     {
         SkipUnlessSoaking("damage");
         await using var site = await DamageSite.CreateAsync();
         await site.DeployAsync();
-        foreach (string kind in _kinds)
+        foreach (string kind in _kinds.Where(kind => Cells.Selects($"{kind}/{damage}")))
         {
-            foreach (var (name, script) in _damages.Where(damage => Cells.Selects($"{kind}/{damage.Name}")))
-            {
-                Report($"| {kind} | {name} | {await JudgeAsync(site, kind, script)} |");
-            }
+            Report($"| {kind} | {damage} | {await JudgeAsync(site, kind, _damages[damage])} |");
         }
 
         await site.First.TypeAsync("fleetctl data backup site-db; fleetctl apps | grep preview; fleetctl restart site-web");

@@ -33,7 +33,9 @@ public sealed class PowerCutTests
         await using var faults = await FaultyNetwork.StartAsync();
         faults.FileSystem = fileSystem;
         var host = await faults.BootAsync(1, $"{await Published.Release}:/root/release", BackupSite.ResticOf(1));
-        await host.ShellAsync("systemctl mask --now docker.socket docker containerd");
+
+        // This host boots so quickly that its fleetd would wait for the end of its old registration.
+        await host.ShellAsync("systemctl mask --now docker.socket docker containerd; echo FLEET_AGENT_TTL=6s >>/etc/default/fleet");
         foreach (var command in ChangingCommand.OfBareHost.Where(isChosen))
         {
             await JudgeAsync(command);

@@ -65,6 +65,8 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
         ? _units[name] with { LastStart = StartResult.Pending }
         : _units[name] with { State = new("loaded", "active", "running"), LastStart = StartResult.Done });
 
+    public Task ResetFailedAsync(string name, CancellationToken cancel) => CallAsync($"Reset {name}", () => { });
+
     public Task StopAsync(string name, CancellationToken cancel) => CallAsync($"Stop {name}", () => _units[name] = _units[name] with
     {
         State = IsStoppingSlowly ? new("loaded", "deactivating", "stop-sigterm") : new("loaded", "inactive", "dead"),

@@ -30,11 +30,12 @@ public sealed class RefillTests : IAsyncDisposable
         PrivateFiles.CopyAll(MemberOf(third), $"{MemberOf(third)}.older");
         await _nodes.StartAsync(third);
         await AssertRefillsAsync(third, witness: first, GoBack, "its log lacks entries that it had acknowledged");
+        await AssertRefillsAsync(third, witness: first, GoBack, "its data is from before its last refill");
 
         void GoBack()
         {
             Directory.Delete(MemberOf(third), recursive: true);
-            Directory.Move($"{MemberOf(third)}.older", MemberOf(third));
+            PrivateFiles.CopyAll($"{MemberOf(third)}.older", MemberOf(third));
         }
     }
 

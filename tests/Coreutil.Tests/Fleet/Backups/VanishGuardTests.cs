@@ -56,6 +56,7 @@ public sealed class VanishGuardTests : IDisposable
     [InlineData("rm db/file", false)]
     [InlineData("down, rm db/file", false)]
     [InlineData("rm db/file, crash, rmdir db", false)]
+    [InlineData("rm db/file, crash, guard, touch db/file, crash, mv db away", true)]
     public async Task The_unit_manager_starts_a_unit_unless_its_directory_is_missing_or_replaced(string steps, bool isHeld)
     {
         await FollowAsync(steps);
@@ -130,6 +131,7 @@ public sealed class VanishGuardTests : IDisposable
             {
                 "up" or "down" or "crash" => guard.ObserveAsync("db.service", step == "up", Cancel),
                 "unload" or "shutdown" => guard.ObserveUnloadAsync("db.service", Cancel),
+                "guard" => Task.FromResult(StartGuard.FindVanished(Folder)),
                 "share" or "unshare" => Task.CompletedTask,
                 _ => new FileTools(TimeProvider.System, Cancel).RunAsync("sh", "-ec", $"cd {_root}; {step}"),
             });

@@ -204,6 +204,19 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
+    public void A_machine_that_sees_the_store_go_back_suspends_also_the_deadlines_whose_change_it_has_missed()
+    {
+        _fleet.Type(Deploy("--expire 50s"));
+
+        _fleet.Do(_fleet.Store.AnnounceRestore);
+        _fleet.Pass(120);
+
+        _fleet.Type("apps").Says("suspended");
+        _fleet.Type(Deploy("--expire 10s"));
+        _fleet.Until(() => !Exists);
+    }
+
+    [Fact]
     public void A_shorter_time_is_no_old_record()
     {
         _fleet.Type(Deploy("--expire 72h"));

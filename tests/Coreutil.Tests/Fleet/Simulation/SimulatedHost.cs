@@ -240,6 +240,8 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Change();
     }
 
+    public Task ResetFailedAsync(string name, CancellationToken cancel) => WorkAsync(cancel);
+
     public async Task StopAsync(string name, CancellationToken cancel)
     {
         await WorkAsync(cancel);
