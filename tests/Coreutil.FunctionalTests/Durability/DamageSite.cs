@@ -34,7 +34,7 @@ internal sealed partial class DamageSite(FaultyNetwork faults) : IAsyncDisposabl
 
     private const string IsWhole = """
         status=$(fleetctl status | tee /dev/stderr) &&
-          [[ $status = *'3 up, 0 lost'*'3 of 3 members healthy'*'4 wanted, 4 running'* ]] &&
+          [[ $status = *'3 up, 0 lost'*'4 wanted, 4 running'*'3 of 3 members healthy'* ]] &&
           [ $(curl -s 127.0.0.1:2379/v2/members/voters | grep -o peerURLs | wc -l) = 3 ] &&
           systemctl is-active site-web site-db site-box preview-draft && [ $(wc -l </var/log/starts) -ge 2 ] &&
           curl -sf '127.0.0.1:2379/v2/keys/acknowledged?quorum=true'

@@ -42,7 +42,8 @@ public sealed class DamageTests
         await using var site = await DamageSite.CreateAsync();
         await site.DeployAsync();
 
-        await site.RebootAfterAsync($"file=$(ls {Etcd}/wal/*.wal | tail -n 1)\n{Flip}\nrm {Cache}/tree-*/files/run");
+        // Damage in a part of the log that a snapshot covers would lose nothing.
+        await site.RebootAfterAsync($"rm {Etcd}/snap/*.snap; file=$(ls {Etcd}/wal/*.wal)\n{Flip}\nrm {Cache}/tree-*/files/run");
 
         Assert.True(await site.HealsAsync(seconds: 90));
         await site.First.UntilAsync("fleetctl alerts | grep 'EtcdMemberRefilled.*n2'");
@@ -62,8 +63,10 @@ public sealed class DamageTests
         await using var site = await DamageSite.CreateAsync();
         await site.DeployAsync();
         await site.Victim.ShellAsync("""
-            printf '#!/bin/sh\n/usr/bin/docker "$@" || exit\n[ $1 != load ] || { touch /run/loaded; sleep 100; }' >/usr/local/bin/docker
-            sync --file-system /root; chmod +x /usr/local/bin/docker
+            mv /usr/bin/docker /usr/bin/docker.real; touch /run/armed
+            printf '%s\n' '#!/bin/sh' 'docker.real "$@" || exit' \
+              'if [ $1 = load ] && [ -e /run/armed ]; then touch /run/loaded; sleep 100; fi' >/usr/bin/docker
+            chmod +x /usr/bin/docker; sync --file-system /root
             """);
         await site.First.TypeAsync("seq 5000000 >/image/large; tar -C /image -c . | docker import - localhost/box");
 
@@ -71,7 +74,6 @@ public sealed class DamageTests
         await site.Victim.UntilAsync("[ -e /run/loaded ]");
         var boot = await site.Faults[2].CutPowerAsync();
         await boot();
-        await site.Victim.ShellAsync("rm -f /usr/local/bin/docker");
 
         await deployment;
         Assert.Equal("5000000\n", await site.Victim.UntilAsync("docker exec $(docker ps -q) /busybox tail -n 1 /large"));
