@@ -1,6 +1,5 @@
 using Coreutil.Core.Files;
 using Coreutil.Etcd.Server.Settings;
-using Coreutil.Etcd.Server.Wal;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Startup;

@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Backups;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Coreutil.Core.Linux;
-using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;

@@ -58,6 +58,8 @@ internal sealed class DataAdvice(ClusterState state)
         string? whyNotEmpty = WhyRefused(unit, machineId: null, emptied);
         string?[] ways =
         [
+            .. views.SelectMany(view => view.Homes).Where(FormerDisk.Is).Select(FormerDisk.MachineOf).Distinct().Where(state.HasAgent)
+                .Select(id => $"confirm that it still has the files with {Hint.Of("data use --force", unit, DataTexts.ShortId(id))}"),
             FindRestore(job),
             .. usable.Where(id => hasOpenChoice || !views[0].Homes.Contains(id))
                 .Select(id => $"choose the copy on {DataTexts.Label(id, state)} with {DataTexts.Use(unit, id)}"),

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;

@@ -27,7 +27,10 @@ public sealed class MachineEngine(FleetConfig config)
     /// <inheritdoc cref="EngineClient.Locate"/>
     internal Func<EngineClient, EngineClient?> LocateProgram { get; init; } = client => client.Locate();
 
-    private string? Choice => config.ContainerEngine ?? SmallFile.TryReadText(_record);
+    private string? Choice => config.ContainerEngine ?? Recorded;
+
+    /// <summary>A damaged record counts as missing, so the next use writes it again.</summary>
+    private string? Recorded => SmallFile.TryReadText(_record)?.Trim() is ("Docker" or "Podman" or "none") and var name ? name : null;
 
     /// <summary>Returns null if the machine has no engine.</summary>
     public EngineClient? Find()

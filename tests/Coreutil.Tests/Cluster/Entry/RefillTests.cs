@@ -4,7 +4,6 @@ using Coreutil.Cluster.Node;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Tests.Applets.Fleetd;
-using Coreutil.Tests.Shared;
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Entry;

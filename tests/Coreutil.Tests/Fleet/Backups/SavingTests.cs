@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs.Backups;
 using static Coreutil.Tests.Fleet.Backups.ScriptedRestic;

@@ -1,5 +1,4 @@
 using System.Text;
-using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Repositories;

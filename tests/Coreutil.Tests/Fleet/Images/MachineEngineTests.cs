@@ -52,6 +52,19 @@ public sealed class MachineEngineTests : IDisposable
         await Assert.ThrowsAsync<EngineException>(() => Create().Use().RunAsync(["ps"], TestContext.Current.CancellationToken));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("Docjer\n")]
+    public void A_damaged_record_of_the_choice_is_written_again(string record)
+    {
+        Install("docker socket");
+        File.WriteAllText($"{_root}/container-engine", record);
+
+        Create().Use();
+
+        Assert.Equal("Docker\n", File.ReadAllText($"{_root}/container-engine"));
+    }
+
     [Fact]
     public void The_other_engine_does_not_step_in_for_the_one_that_was_used_last()
     {

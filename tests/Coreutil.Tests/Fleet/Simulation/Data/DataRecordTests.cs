@@ -151,6 +151,7 @@ public sealed class DataRecordTests : IDisposable
 
         Assert.Single(_fleet.Runs);
         Says("waits for its data state:db on a former disk of m2", _fleet.Why("db"));
+        Says("still has the files with 'fleetctl data use --force db.service m2'", _fleet.Type("why db"));
         _fleet.Type(order);
         Assert.Equal(("db/m2/db", "state:db/m2/current state:db/first@m2/older"), (_fleet.Running, _fleet.Copies()));
     }

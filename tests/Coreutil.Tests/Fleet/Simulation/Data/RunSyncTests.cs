@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Jobs;
-using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Data;
 
