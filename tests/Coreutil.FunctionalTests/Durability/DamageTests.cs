@@ -65,7 +65,7 @@ public sealed class DamageTests
         await site.Victim.ShellAsync("""
             mv /usr/bin/docker /usr/bin/docker.real; touch /run/armed
             printf '%s\n' '#!/bin/sh' 'docker.real "$@" || exit' \
-              'if [ $1 = load ] && [ -e /run/armed ]; then touch /run/loaded; sleep 100; fi' >/usr/bin/docker
+              'case "$* " in *" load "*) [ ! -e /run/armed ] || { touch /run/loaded; sleep 100; } ;; esac' >/usr/bin/docker
             chmod +x /usr/bin/docker; sync --file-system /root
             """);
         await site.First.TypeAsync("seq 5000000 >/image/large; tar -C /image -c . | docker import - localhost/box");
@@ -98,7 +98,8 @@ public sealed class DamageTests
 
     private static async Task<string> JudgeAsync(DamageSite site, string kind, string damage)
     {
-        await site.RebootAfterAsync($"file=$(ls -d {kind} | tail -n 1); [ -f \"$file\" ]\n{damage}");
+        // The file of a running program cannot be written, but its copy can.
+        await site.RebootAfterAsync($"file=$(ls -d {kind} | tail -n 1); cp -p \"$file\" $file.copy; mv $file.copy $file\n{damage}");
         var watch = Stopwatch.StartNew();
         if (kind == DiskId)
         {
