@@ -101,7 +101,10 @@ public sealed class DamageTests
         // The file of a running program cannot be written, but its copy can.
         await site.RebootAfterAsync($"file=$(ls -d {kind} | tail -n 1); cp -p \"$file\" $file.copy; mv $file.copy $file\n{damage}");
         var watch = Stopwatch.StartNew();
-        if (kind == DiskId)
+
+        // A text that is no ID still proves that the disk is the same.
+        bool needsCommand = kind == DiskId && (await site.Victim.RunAsync($"grep -xE '[[:alnum:]]+' {DiskId}")).ExitCode == 0;
+        if (needsCommand)
         {
             await site.FollowAlertAsync("FleetUnitWaitsForData", "data use --force");
         }
@@ -112,6 +115,6 @@ public sealed class DamageTests
         }
 
         await site.AssertNoWrongStartAsync();
-        return kind == DiskId ? "an alert leads to 'fleetctl data use --force'" : $"heals in {watch.Elapsed.TotalSeconds:0} s";
+        return needsCommand ? "an alert leads to 'fleetctl data use --force'" : $"heals in {watch.Elapsed.TotalSeconds:0} s";
     }
 }

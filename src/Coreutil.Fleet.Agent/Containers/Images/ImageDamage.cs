@@ -33,15 +33,38 @@ public sealed class ImageDamage(string directory, string boot)
         }
     }
 
-    /// <summary>Returns null if the engine lacks the image, also because it was damaged.</summary>
+    /// <summary>
+    /// Removes what a transfer has left that a boot has interrupted. The engine may have lost the tag and kept the layers, which it would
+    /// use again. So the image is transferred once more, only to get a name by which they can be removed.
+    /// </summary>
+    public async Task ClearInterruptedAsync(EngineClient client, string tag, Func<Task> transfer, CancellationToken cancel)
+    {
+        if (!WasInterrupted(tag))
+        {
+            return;
+        }
+
+        await RemoveAsync(client, [tag, ImageLoad.PartialTagOf(tag)], cancel);
+        try
+        {
+            await transfer();
+        }
+        catch (EngineException failure) when (failure.InnerException is not EngineException)
+        {
+            // The engine may not even describe such an image. A failed pull is no such case, and keeps the note for the next attempt.
+        }
+
+        await RemoveAsync(client, [tag], cancel);
+        File.Delete(NoteOf(tag));
+    }
+
+    /// <summary>Returns null if the engine lacks the image, or if it is damaged.</summary>
     /// <exception cref="EngineException">The engine cannot tell, or keeps a damaged image.</exception>
     public async Task<ImageFacts?> ReadAsync(EngineClient client, string tag, CancellationToken cancel)
     {
-        if (SmallFile.TryReadText(NoteOf(tag)) is { } noted && noted != boot)
+        if (WasInterrupted(tag))
         {
-            string[] interrupted = [.. (await EngineCare.ListImagesAsync(client, cancel)).Intersect([tag, ImageLoad.PartialTagOf(tag)])];
-            await (interrupted is [] ? Task.CompletedTask : client.RunAsync(["rmi", .. interrupted], cancel));
-            File.Delete(NoteOf(tag));
+            return null;
         }
 
         try
@@ -52,6 +75,15 @@ public sealed class ImageDamage(string directory, string boot)
         {
             await RemoveUnreadableAsync(client, cancel).EndAsync();
             return await ImageFacts.ReadAsync(client, tag, cancel);
+        }
+    }
+
+    /// <summary>A name may not exist, and the engine keeps one that a container needs.</summary>
+    private static async Task RemoveAsync(EngineClient client, string[] names, CancellationToken cancel)
+    {
+        foreach (string name in names)
+        {
+            await client.RunAsync(["rmi", name], cancel).EndAsync();
         }
     }
 
@@ -70,6 +102,8 @@ public sealed class ImageDamage(string directory, string boot)
             }
         }
     }
+
+    private bool WasInterrupted(string tag) => SmallFile.TryReadText(NoteOf(tag)) is { } noted && noted != boot;
 
     private string NoteOf(string tag) => Path.Combine(directory, UnitText.HashOf(tag));
 }

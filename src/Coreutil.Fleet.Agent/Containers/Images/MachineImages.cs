@@ -124,6 +124,7 @@ public sealed class MachineImages(
     private async Task<ImageFacts> GetAsync(EngineClient client, PinnedImage image, string? login, CancellationToken cancel)
     {
         using var turn = await TransfersOf(image.Name).TakeAsync(cancel);
+        await Damage.ClearInterruptedAsync(client, image.OwnTag, () => TransferAsync(client, image, login, cancel), cancel);
         if (await ImageFacts.ReadAsync(client, image.OwnTag, cancel) is { IsWhole: true } arrived)
         {
             return arrived;
@@ -131,6 +132,11 @@ public sealed class MachineImages(
 
         _trials.TryRemove(image.Name.Path, out _);
         Damage.NoteTransfer(image.OwnTag);
+        return await TransferAsync(client, image, login, cancel);
+    }
+
+    private async Task<ImageFacts> TransferAsync(EngineClient client, PinnedImage image, string? login, CancellationToken cancel)
+    {
         if (!image.Uploads.IsEmpty)
         {
             await load.RunAsync(client, image, cancel);

@@ -26,7 +26,7 @@ public sealed class ImageDamageTests : IDisposable
     [InlineData("first", false, true)]
     [InlineData("second", true, true)]
     [InlineData("second", false, false)]
-    public async Task An_image_goes_if_the_machine_has_booted_between_its_load_and_its_sync(string boot, bool isSynced, bool stays)
+    public async Task An_image_is_not_trusted_if_the_machine_has_booted_between_its_load_and_its_sync(string boot, bool isSynced, bool stays)
     {
         var first = InBoot("first");
         first.NoteTransfer(Web);
@@ -36,7 +36,29 @@ public sealed class ImageDamageTests : IDisposable
         }
 
         Assert.Equal(stays, await InBoot(boot).ReadAsync(_engine.Client, Web, Cancel) is not null);
-        Assert.Equal(stays ? [] : [$"rmi {Web}"], _engine.CallsOf("rmi"));
+    }
+
+    [Fact]
+    public async Task The_layers_of_an_interrupted_load_go_also_if_the_engine_has_lost_their_tag()
+    {
+        InBoot("first").NoteTransfer(Web);
+        _engine.Prune();
+        var second = InBoot("second");
+
+        await Assert.ThrowsAsync<IOException>(
+            () => second.ClearInterruptedAsync(_engine.Client, Web, () => throw new IOException(), Cancel));
+        await second.ClearInterruptedAsync(_engine.Client, Web, LoadAsync, Cancel);
+        Assert.Empty(_engine.Tags);
+
+        await LoadAsync();
+        await second.ClearInterruptedAsync(_engine.Client, Web, LoadAsync, Cancel);
+        Assert.NotNull(await second.ReadAsync(_engine.Client, Web, Cancel));
+
+        Task LoadAsync()
+        {
+            _engine.Tag(Web, "a");
+            return Task.CompletedTask;
+        }
     }
 
     [Fact]
