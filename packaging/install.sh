@@ -25,11 +25,18 @@ fail() { echo "install.sh: $*" >&2; exit 1; }
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 reload() { if [ -z "$root" ] && [ -d /run/systemd/system ]; then systemctl daemon-reload; fi; }
 
-# write_list: replaces the list by standard input in one step, because a power cut must not leave it empty.
-write_list() { cat >"$list.coreutil-new" && sync "$list.coreutil-new" && mv -f "$list.coreutil-new" "$list"; }
+# sync_names: waits until the names of the files on standard input are on the disk, or their removal. It syncs each directory above them
+# once, because a sync of the file system would wait for the writes of all programs.
+sync_names() {
+  sed -n -e :up -e 's|/[^/]*$||p' -e 't up' | sort -u | {
+    set -- "$root/"
+    while IFS= read -r directory; do [ ! -d "$root/$directory" ] || set -- "$@" "$root/$directory"; done
+    sync "$@"
+  }
+}
 
-# sync_all [PATH …]: waits until the file systems of the programs, the units and these paths have all changes.
-sync_all() { for path in "$prefix" etc "$@"; do [ ! -d "$root/$path" ] || sync -f "$root/$path"; done; }
+# write_list: replaces the list by standard input in one step, because a power cut must not leave it empty.
+write_list() { cat >"$list.coreutil-new" && sync "$list.coreutil-new" && mv -f "$list.coreutil-new" "$list" && sync "${list%/*}"; }
 
 # remove_all: removes the files that standard input names.
 remove_all() { while IFS= read -r file; do rm -f "$root/$file"; done; }
@@ -134,11 +141,13 @@ install_all() {
   [ -n "$root" ] || "/$prefix/bin/coreutil.coreutil-new" --version >/dev/null || fail "the program does not run on this $(uname -m) machine: nothing was replaced"
   # The list names each file before that has its name, so a repeated run knows it.
   { [ ! -f "$list" ] || cat "$list"; cat "$work/files"; } | sort -u | write_list || fail "cannot write $list: nothing was replaced"
-  sync_all
+  set --
+  while IFS= read -r file; do [ -L "$tree/$file" ] || set -- "$@" "$root/$file.coreutil-new"; done <"$work/files"
+  sync "$@"
   while IFS= read -r file; do mv -f "$root/$file.coreutil-new" "$root/$file"; done <"$work/files"
   grep -vxF -f "$work/files" "$list" | remove_all
+  sync_names <"$list"
   write_list <"$work/files"
-  sync_all
   reload
   echo "coreutil is installed in $root/$prefix/bin."
   [ -n "$root" ] || warn_of_hidden_names
@@ -160,6 +169,7 @@ delete_keys() {
     # The slash reaches the content of a link.
     if [ -d "$path" ]; then find "$path/" -mindepth 1 -delete; fi
     rm -rf "$path"
+    sync "${path%/*}"
     echo "Deleted $path"
   done
 }
@@ -175,14 +185,12 @@ purge_all() {
   # A purge may follow a removal, but must not take the keys of a program that was installed in another way.
   if [ -f "$list" ] || exists "$root/usr/bin/coreutil" || exists "$root/opt/bin/coreutil"; then remove_program; fi
   delete_keys
-  sync_all var/lib var/backups
   reload
   echo "coreutil and the keys of its cluster were removed. The data of etcd stays in $root/var/lib."
 }
 
 uninstall_all() {
   remove_program
-  sync_all
   reload
   echo "coreutil was removed. Settings in $root/etc and data in $root/var/lib are unchanged."
   mention_keys 'install.sh --uninstall --purge'
@@ -194,7 +202,9 @@ remove_program() {
     "/$prefix/lib/coreutil/stop-services" || fail "not all services have stopped: nothing was removed"
   fi
   remove_all <"$list"
+  sync_names <"$list"
   rm "$list"
+  sync "${list%/*}"
   rmdir "${list%/*}" 2>/dev/null || true
   find "$root/$prefix/share/doc/coreutil" -depth -type d -exec rmdir {} + 2>/dev/null || true
 }
