@@ -104,7 +104,8 @@ public sealed class GatePass(
     /// <param name="acceptance">The command that goes on without the recovery.</param>
     public async Task<string?> AwaitRecoveryAsync(string acceptance, CancellationToken cancel)
     {
-        if ((_baseline ?? (await ReadPatientlyAsync(cancel)).BaselineOf(machineId)) is not { } baseline)
+        _baseline ??= (await ReadPatientlyAsync(cancel)).BaselineOf(machineId);
+        if (_baseline is not { } baseline)
         {
             return null;
         }
@@ -116,8 +117,6 @@ public sealed class GatePass(
             return null;
         }
 
-        // A worker has no turn, so another command may have found its baseline healthy before the restart, and forgotten it.
-        await WriteAsync(baseline, cancel).EndAsync();
         return $"not healthy again: {missing}. {Advise(acceptance)}";
     }
 
@@ -153,7 +152,9 @@ public sealed class GatePass(
         for (int goodLooks = 0; goodLooks < NeededLooks;)
         {
             await Task.Delay(_pause, time, cancel);
-            string? missing = await TryReadAsync(cancel) is { } gate ? findMissing(gate) : "etcd does not answer";
+            var gate = await TryReadAsync(cancel);
+            await KeepBaselineAsync(gate, cancel);
+            string? missing = gate is null ? "etcd does not answer" : findMissing(gate);
             goodLooks = missing is null ? goodLooks + 1 : 0;
             if (missing is not null && time.GetElapsedTime(begun) > _timeout)
             {
@@ -168,6 +169,18 @@ public sealed class GatePass(
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Stores the baseline again if it is gone. A worker has no turn, so another command may have found the baseline healthy before the
+    /// restart, and forgotten it. The next look repeats a failed write.
+    /// </summary>
+    private async Task KeepBaselineAsync(Gate? gate, CancellationToken cancel)
+    {
+        if (_baseline is not null && gate is not null && gate.BaselineOf(machineId) is null)
+        {
+            await store.WriteAsync(machineId, _baseline, cancel).EndAsync();
+        }
     }
 
     private async Task WriteAsync(Baseline baseline, CancellationToken cancel)

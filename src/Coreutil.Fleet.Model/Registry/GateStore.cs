@@ -12,6 +12,9 @@ public sealed record GateState(string? Holder, IReadOnlyDictionary<string, Basel
     public const string Reboot = "a reboot";
 
     public static GateState Empty { get; } = new(Holder: null, new Dictionary<string, Baseline>());
+
+    /// <summary>The index at which the newest baseline was stored, or 0.</summary>
+    public ulong LastWrite { get; init; }
 }
 
 /// <summary>
@@ -28,15 +31,17 @@ public sealed class GateStore(IKeysApi keys, RegistryKeys paths)
     {
         var turn = await keys.FindAsync(paths.Turn, cancel);
         var baselines = new Dictionary<string, Baseline>(StringComparer.Ordinal);
+        ulong lastWrite = 0;
         foreach (var key in await keys.ListFilesAsync(paths.Baselines, cancel))
         {
+            lastWrite = Math.Max(lastWrite, key.ModifiedIndex);
             if (OperationJson.TryRead(key.Value, OperationJson.Default.Baseline) is { HasNull: false } baseline)
             {
                 baselines[Path.GetFileName(key.Key)] = baseline;
             }
         }
 
-        return new(turn?.Value, baselines);
+        return new(turn?.Value, baselines) { LastWrite = lastWrite };
     }
 
     /// <summary>Takes or renews the turn. Returns false if somebody else has it.</summary>

@@ -18,7 +18,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
     private readonly StepRunner _steps = new(registry, etcd);
     private readonly BackupRunner _backups = new(registry, time);
     private readonly RebootTurn _turn = new(registry, time);
-    private string[] _recovered = [];
+    private readonly Steadiness _recoveries = new(time);
 
     /// <inheritdoc cref="OperationPass.IsBusy"/>
     public bool IsBusy { get; private set; }
@@ -48,7 +48,7 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
         return await pass.WriteAsync(cancel);
     }
 
-    /// <summary>Deletes the baselines of ended commands once the cluster has recovered, so that no later fault is blamed on them.</summary>
+    /// <summary>Deletes the baselines of ended commands a minute after the recovery, so that no later fault is blamed on them.</summary>
     public async Task ForgetRecoveredAsync(RegistrySnapshot snapshot, CancellationToken cancel)
     {
         if (snapshot.Baselines.IsEmpty || snapshot.LastReboot is { IsOpen: true } || etcd?.Peek() is not { } members)
@@ -57,13 +57,16 @@ internal sealed class OperationRunner(IRegistry registry, TimeProvider time, ILo
         }
 
         var stored = await registry.Gate.ReadAsync(cancel);
-        if (stored.Holder is null)
+        _recoveries.BeginPass(sight: stored.LastWrite);
+        if (stored.Holder is not null)
         {
-            // A unit that keeps failing is active now and then, so it takes two good looks. A machine with an order may still go down.
-            string[] recovered = [.. new Gate(snapshot, members, stored).Recovered.Where(id => !IsRebooting(id))];
-            await registry.Gate.ForgetAsync(recovered.Intersect(_recovered), cancel);
-            _recovered = [.. recovered.Except(_recovered)];
+            return;
         }
+
+        // A worker holds no turn, so its setup may be yet to restart anything. A machine with an order may still go down too.
+        var recovered = new Gate(snapshot, members, stored).Recovered.Where(id => !IsRebooting(id));
+        string[] settled = [.. recovered.Where(id => _recoveries.Measure(id, value: true) >= GateStore.TurnTtl)];
+        await registry.Gate.ForgetAsync(settled, cancel);
 
         bool IsRebooting(string id) => snapshot.Drains.GetValueOrDefault(id)?.Reboot is not null;
     }

@@ -65,6 +65,35 @@ public sealed class GatePassTests : IDisposable
     }
 
     [Fact]
+    public void The_baseline_of_a_worker_outlasts_the_slow_steps_before_its_restart()
+    {
+        var pass = new GatePass(Fleet.User.Gate, ReadFactsAsync, "m2", _said.Add, Fleet.Time) { IsWorker = true };
+        Fleet.Do(cancel => pass.RecordAsync(DowntimeCause.Setup, cancel));
+        Fleet.Pass(50);
+        Fleet.Do(async _ => await pass.DisposeAsync());
+        _site["m2"].Host.Sick = "v1";
+        Fleet.Pass(2 * GateStore.TurnTtl.TotalSeconds);
+
+        Finish(SetUp("m2", restart: null, isWorker: true))!.Says("db@2.service fails its check");
+    }
+
+    [Fact]
+    public void A_forgotten_baseline_of_a_worker_is_stored_again_before_the_outage_is_named()
+    {
+        var setup = SetUp("m2", ForgetAndBreak, isWorker: true);
+        Fleet.Until(() => _said.Exists(line => line.StartsWith("waiting: db@2", StringComparison.Ordinal)));
+
+        Assert.NotNull(Fleet.Store[Fleet.Paths.Baseline("m2")]);
+        Assert.NotNull(Finish(setup));
+
+        void ForgetAndBreak()
+        {
+            _ = Fleet.User.Gate.ForgetAsync(["m2"], TestContext.Current.CancellationToken);
+            _site["m2"].Host.Sick = "v1";
+        }
+    }
+
+    [Fact]
     public void A_reboot_waits_for_a_slow_setup_and_a_second_setup_for_the_reboot()
     {
         var first = SetUp("m1", () => _site["m1"].Host.Sick = "v1");
