@@ -87,7 +87,7 @@ public sealed class InspectionOnLoopbackTests : IDisposable
         Repetition.LeaveToLongRun(when: store == StoreKind.Etcd3);
         await using var cluster = await FleetCluster.StartAsync(_directory, store, 3, "--agent-ttl=8s");
         await cluster.WriteUnitAsync("web.service", "[Service]\nExecStart=/bin/sh -c 'echo hello; exec sleep 1000'\n");
-        const string Machines = "fleetctl logs --since 1h web | grep ': hello' | cut -c13 | uniq | tr -d '\\n'";
+        const string Machines = "fleetctl logs --since 1h web | tee /dev/stderr | grep ': hello' | cut -c13 | uniq | tr -d '\\n'";
         await _checks.ShellAsync("fleetctl drain 1a 2a && fleetctl start web.service && fleetctl undrain 2a");
         await _checks.UntilAsync($"{Machines} | grep -x 3");
 
@@ -98,10 +98,11 @@ public sealed class InspectionOnLoopbackTests : IDisposable
         await _checks.ShellAsync("fleetctl undrain 1a && fleetctl drain 2a");
         await cluster[2].StartAsync();
 
-        await _checks.UntilAsync($"{Machines} | grep -xE '(32|23)1'");
+        // The third machine gives the unit up only now, and so after the second.
+        await _checks.UntilAsync($"{Machines} | grep -x 231");
         await _checks.ShellAsync("fleetctl logs --machine 3a web | grep hello && fleetctl journal --machine 3a web | grep hello");
         await _checks.ShellAsync("fleetctl destroy web");
-        await _checks.UntilAsync($"{Machines} | grep -xE '(32|23)1'");
+        await _checks.UntilAsync($"{Machines} | grep -x 231");
     }
 
     private Task<Outcome> RunAsync(string script)
