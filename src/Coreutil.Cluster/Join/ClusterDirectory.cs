@@ -97,20 +97,23 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     private SpareCopy Spare => new(Location, [AuthorityName, MemberName, "trusted.pem", RosterName, ProtectionName, "address", "joined"]);
 
-    /// <summary>Restores a damaged file from its spare copy. Call it before anything reads the files.</summary>
-    public void Mend(Action<string> report)
+    /// <summary>Restores a damaged file from its spare copy, and returns its path. Call it before anything reads the files.</summary>
+    public string? Mend(Action<string> report)
     {
         try
         {
             if (Spare.Mend() is { } path)
             {
                 report($"{path} was damaged or missing, and is restored from its spare copy: check the disk");
+                return path;
             }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             report($"cannot compare the files in {Location} with their spare copy: {failure.Reason()}");
         }
+
+        return null;
     }
 
     /// <summary>

@@ -13,6 +13,7 @@ namespace Coreutil.Cluster.Setup;
 /// <summary>The services of this machine: their places, and the settings that make them members of a cluster.</summary>
 internal static class InstalledServices
 {
+    public const string Credentials = "/run/credentials/etcd.service";
     public const string SeenMembers = "members.json";
     public const string PackagedProgram = "/usr/bin/coreutil";
     public const string ClusterDirectory = "/var/lib/coreutil";
@@ -25,7 +26,6 @@ internal static class InstalledServices
     private const string DropIn = "10-setup.conf";
 
     public const string Confd = "confd.service";
-    private const string Credentials = "/run/credentials/etcd.service";
 
     public static Uri StoreSocket { get; } = new("unix:///run/etcd-root/etcd.sock");
 

@@ -12,7 +12,7 @@ public static class LocalCluster
 
     /// <summary>Returns null for a fleetd that <c>coreutil setup</c> has not configured.</summary>
     /// <param name="report">Receives a line if a file of the cluster was damaged.</param>
-    public static ClusterPlace? Open(FleetConfig config, Action<string> report)
+    public static async Task<ClusterPlace?> OpenAsync(FleetConfig config, Action<string> report, CancellationToken cancel)
     {
         if (config.RosterFile?.StartsWith($"{Root}/", StringComparison.Ordinal) != true)
         {
@@ -20,7 +20,7 @@ public static class LocalCluster
         }
 
         var cluster = new ClusterDirectory(Root);
-        cluster.Mend(report);
+        await ClusterFileRepair.RunAsync(cluster, SystemdHost.Local, report, cancel);
         return PlaceOf(cluster);
     }
 

@@ -52,7 +52,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     /// <inheritdoc cref="RunAsync"/>
     internal async Task<SetupResult> RunAloneAsync(MemberChoices choices, Func<Task>? beforeRestart, CancellationToken cancel)
     {
-        _cluster.Mend(report);
+        await ClusterFileRepair.RunAsync(_cluster, SystemdHost.Local, report, cancel);
         choices = await JoinSteps.WaitForNetworkAsync(choices, _cluster, report, time, cancel);
         return await RunLockedAsync(choices, _cluster.Address, cancel, beforeRestart);
     }

@@ -38,7 +38,7 @@ internal static class FleetdCommand
             var log = logs.CreateLogger("fleetd");
             log.LogStarting(FleetVersion.Current);
             Array.ForEach(warnings, log.LogMisleadingSetting);
-            var place = LocalCluster.Open(config, log.LogDamagedFile);
+            var place = await LocalCluster.OpenAsync(config, log.LogDamagedFile, cancel);
             HashStoredToken(place, log);
             OomScore.Protect();
             var openFiles = OpenFiles.Raise(OpenFiles.OfDaemon);

@@ -1,5 +1,6 @@
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Node;
+using Coreutil.Cluster.Setup;
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Entry;
@@ -56,6 +57,38 @@ public sealed class SpareCopyTests : IAsyncLifetime
 
         Assert.Equal("127.0.0.2", $"{Files.Address}");
         Assert.Empty(_reports);
+    }
+
+    [Theory]
+    [InlineData("damaged", true)]
+    [InlineData("whole", false)]
+    [InlineData("none", false)]
+    public async Task Etcd_is_restarted_only_if_it_runs_with_the_damaged_file(string copyOfEtcd, bool isRestarted)
+    {
+        string path = $"{Files.Location}/member.pem";
+        string copy = $"{Directory.CreateDirectory(Node.DataDirectory + InstalledServices.Credentials).FullName}/member.pem";
+        List<string> commands = [];
+        var systemd = SystemdHost.Local with { Root = Node.DataDirectory, AskAsync = RecordAsync };
+        if (copyOfEtcd != "none")
+        {
+            File.Copy(path, copy);
+        }
+
+        if (copyOfEtcd == "damaged")
+        {
+            Flip(copy);
+        }
+
+        Flip(path);
+        await ClusterFileRepair.RunAsync(Files, systemd, _reports.Add, TestContext.Current.CancellationToken);
+
+        Assert.Equal(isRestarted ? ["try-restart --no-block -- etcd.service"] : [], commands);
+
+        Task<string[]> RecordAsync(string[] arguments, CancellationToken cancel)
+        {
+            commands.Add(string.Join(' ', arguments));
+            return Task.FromResult<string[]>([]);
+        }
     }
 
     private static void Flip(string path)
