@@ -94,19 +94,22 @@ internal sealed partial class DamageSite(FaultyNetwork faults) : IAsyncDisposabl
     public async Task AssertNoWrongStartAsync() => Assert.Equal(
         $"db 300\nweb {string.Concat(Enumerable.Range(1, 100))}\n", await Victim.ShellAsync("sort -u /var/log/starts"));
 
-    /// <summary>Pastes the command of an alert, and then the one with these words that it prints.</summary>
-    public async Task FollowAlertAsync(string alert, string words)
+    /// <summary>Pastes the command of an alert, and then the one with these words that it prints. Returns the second one.</summary>
+    public async Task<string> FollowAlertAsync(string alert, string words)
     {
         const string Wait = "until ! fleetctl alerts -o json >/tmp/alerts && grep -q $alert /tmp/alerts; do sleep 1; done; cat /tmp/alerts";
-        string alerts = (await First.RunAsync($"alert={alert}; {Wait}", TimeSpan.FromMinutes(3))).Of($"the wait for {alert}");
-        string advice = await First.TypeAsync($"{NextCommand().Match(alerts[alerts.IndexOf(alert, StringComparison.Ordinal)..])} || true");
+        string alerts = (await First.RunAsync($"alert={alert}; {Wait}", TimeSpan.FromMinutes(5))).Of($"the wait for {alert}");
+        var next = NextCommand().Match(alerts, alerts.IndexOf(alert, StringComparison.Ordinal));
+        Assert.True(next.Success, alerts);
+        string advice = await First.TypeAsync($"{next.Groups["command"]} 2>&1 || true");
         var cure = Regex.Match(advice, $"fleetctl {words}[^'\n]*");
         Assert.True(cure.Success, advice);
         await First.TypeAsync(cure.Value);
+        return cure.Value;
     }
 
     public ValueTask DisposeAsync() => faults.DisposeAsync();
 
-    [GeneratedRegex("fleetctl why [^\"']*")]
+    [GeneratedRegex("\"next\": *\"(?<command>[^\"]*)")]
     private static partial Regex NextCommand();
 }

@@ -13,6 +13,8 @@ public sealed class DamageTests
     private const string Cluster = "/var/lib/coreutil/cluster";
     private const string Cache = "/var/cache/fleet";
     private const string DiskId = $"{Fleet}/disk-id";
+    private const string CopyMark = $"{Fleet}/data/*.copy";
+    private const string Backup = "fleetctl data backup site-db";
 
     /// <summary>Changes a bit in the middle of the file. It skips zeros, which mean nothing between the batches of a log.</summary>
     private const string Flip = """
@@ -32,7 +34,7 @@ public sealed class DamageTests
         $"{Cluster}/joined", $"{Cluster}/token", $"{Cluster}/spare", $"{Cluster}-members.json", $"{Cluster}-started/*",
         $"{Cache}/tree-*/files/run", $"{Cache}/tree-*/manifest", $"{Cache}/tree-*/size", $"{Cache}/download-*/files",
         $"{Fleet}/uploads/*", $"{Fleet}/instance", $"{Fleet}/registry", $"{Fleet}/launched", $"{Fleet}/previews", $"{Fleet}/deadlines",
-        $"{Fleet}/data/*.seen", $"{Fleet}/data/*.copy", $"{Fleet}/data/guards/*/*.guard", $"{Fleet}/container-engine",
+        $"{Fleet}/data/*.seen", CopyMark, $"{Fleet}/data/guards/*/*.guard", $"{Fleet}/container-engine",
         $"{Fleet}/docker-attach", $"{Fleet}/last-backup", DiskId,
     ];
 
@@ -79,6 +81,24 @@ public sealed class DamageTests
         Assert.Equal("5000000\n", await site.Victim.UntilAsync("docker exec $(docker ps -q) /busybox tail -n 1 /large"));
     }
 
+    [Fact]
+    public async Task A_member_that_has_started_with_a_damaged_certificate_gets_the_restored_one()
+    {
+        SkipUnlessSoaking("damage");
+        await using var site = await DamageSite.CreateAsync();
+        await site.DeployAsync();
+
+        // One bit breaks the certificate's list of purposes. etcd still starts with that file, and only the other members refuse it.
+        await site.RebootAfterAsync($"""
+            file={Cluster}/member.pem
+            body=$(sed '1d; /END CERTIFICATE/,$d' $file | base64 -d | perl -0777 -pe 's/\x05\x07\x03\x02/\x05\x07\x03\x82/' | base64 -w 64)
+            printf '%s\n' "$(head -n 1 $file)" "$body" "$(sed -n '/END CERTIFICATE/,$p' $file)" >$file
+            """);
+
+        Assert.True(await site.HealsAsync(seconds: 90));
+        await site.Victim.ShellAsync("journalctl -b -u fleet | grep 'etcd has started with the damaged file'");
+    }
+
     [Theory]
     [InlineData("flip")]
     [InlineData("empty")]
@@ -93,7 +113,7 @@ public sealed class DamageTests
             Report($"| {kind} | {damage} | {await JudgeAsync(site, kind, _damages[damage])} |");
         }
 
-        await site.First.TypeAsync("fleetctl data backup site-db; fleetctl apps | grep preview; fleetctl restart site-web");
+        await site.First.TypeAsync("fleetctl apps | grep preview; fleetctl restart site-web");
     }
 
     private static async Task<string> JudgeAsync(DamageSite site, string kind, string damage)
@@ -103,18 +123,24 @@ public sealed class DamageTests
         var watch = Stopwatch.StartNew();
 
         // A text that is no ID still proves that the disk is the same.
-        bool needsCommand = kind == DiskId && (await site.Victim.RunAsync($"grep -xE '[[:alnum:]]+' {DiskId}")).ExitCode == 0;
-        if (needsCommand)
-        {
-            await site.FollowAlertAsync("FleetUnitWaitsForData", "data use --force");
-        }
-
+        bool hasNewDisk = kind == DiskId && (await site.Victim.RunAsync($"grep -xE '[[:alnum:]]+' {DiskId}")).ExitCode == 0;
+        string? cure = hasNewDisk ? await site.FollowAlertAsync("FleetUnitWaitsForData", "data use --force") : null;
         if (!await site.HealsAsync(seconds: 90))
         {
             Assert.Fail(await site.Victim.ShellAsync("journalctl -b -u etcd -u fleet -n 60"));
         }
 
+        double seconds = watch.Elapsed.TotalSeconds;
         await site.AssertNoWrongStartAsync();
-        return needsCommand ? "an alert leads to 'fleetctl data use --force'" : $"heals in {watch.Elapsed.TotalSeconds:0} s";
+
+        // Without the mark, nothing shows that the files continue the snapshots, so the user must say that.
+        if (kind == CopyMark)
+        {
+            await site.First.FailsAsync(Backup, "accept these files");
+            cure = await site.FollowAlertAsync("FleetBackupFailed", "data backup --force");
+        }
+
+        await site.First.TypeAsync(Backup);
+        return cure is null ? $"heals in {seconds:0} s" : $"an alert leads to '{cure}'";
     }
 }
