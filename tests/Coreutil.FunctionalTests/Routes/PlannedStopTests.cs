@@ -15,14 +15,14 @@ public sealed class PlannedStopTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _site.DisposeAsync();
 
     [Theory]
-    [InlineData("app@", "Instances=2")]
-    [InlineData("app", "Surge=true")]
-    public async Task No_planned_operation_fails_a_visit_or_opens_the_protected_path(string unit, string line)
+    [InlineData("app@", "staff", "Instances=2")]
+    [InlineData("app", "office", "Surge=true")]
+    public async Task No_planned_operation_fails_a_visit_or_opens_the_protected_path(string unit, string protectedUnit, string line)
     {
         Assert.SkipUnless(IsLongRun || unit == "app@", LongRunOnly);
         await _site.StartAsync(StoreKind.BuiltIn, validity: null);
         await WriteAsync(unit, $"Route=http://a.test\nRoutePassword=none\nCredential=key\n{line}");
-        await WriteAsync("staff", "Route=http://a.test/admin\nRoutePassword=team\nMachineID=m2");
+        await WriteAsync(protectedUnit, "Route=http://a.test/admin\nRoutePassword=team\nMachineID=m2");
         await _site.RunAsync($"echo ann:open | fleetctl secret set team; echo 1 | fleetctl secret set key; {Deploy}");
 
         // The release adds a host to both files, and replaces the open unit first.
@@ -40,13 +40,13 @@ public sealed class PlannedStopTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("restart --wait 0s app")]
-    [InlineData("drain m0")]
-    public async Task A_last_instance_serves_while_an_older_request_is_open(string command)
+    [InlineData("restarted", "restart --wait 0s restarted")]
+    [InlineData("drained", "drain m0")]
+    public async Task A_last_instance_serves_while_an_older_request_is_open(string unit, string command)
     {
         await _site.StartAsync(StoreKind.BuiltIn, validity: null);
-        await WriteAsync("app", "Route=http://127.0.0.1\nDrainTimeoutSec=600");
-        await _site.RunAsync("fleetctl deploy --wait 0s app.service");
+        await WriteAsync(unit, "Route=http://127.0.0.1\nDrainTimeoutSec=600");
+        await _site.RunAsync($"fleetctl deploy --wait 0s {unit}.service");
 
         // Only one ingress has the old request, which ends only when the other one has served.
         await _site.RunAsync($"""
@@ -54,7 +54,7 @@ public sealed class PlannedStopTests : IAsyncDisposable
             curl -s --noproxy '*' 127.0.0.1:{_site.Ports[0].Http}/poll & poll=$!
             sleep 2
             fleetctl {command} & operation=$!
-            until fleetctl why app | grep 'requests under way'; do sleep 0.5; done
+            until fleetctl why {unit} | grep 'requests under way'; do sleep 0.5; done
             sleep 5
             curl -fsS -m 30 --noproxy '*' 127.0.0.1:{_site.Ports[1].Http}
             kill $poll
@@ -66,17 +66,17 @@ public sealed class PlannedStopTests : IAsyncDisposable
     public async Task An_abort_leaves_a_lingering_instance_running()
     {
         await _site.StartAsync(StoreKind.BuiltIn, validity: null);
-        await WriteAsync("app", "Route=http://127.0.0.1\nDrainTimeoutSec=600");
+        await WriteAsync("slow", "Route=http://127.0.0.1\nDrainTimeoutSec=600");
 
         await _site.RunAsync($"""
             trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
-            sed -i "/^ExecStart=/i ExecStopPost=/bin/touch $PWD/stopped" app.service
-            fleetctl deploy --wait 0s app.service
+            sed -i "/^ExecStart=/i ExecStopPost=/bin/touch $PWD/stopped" slow.service
+            fleetctl deploy --wait 0s slow.service
             curl -s --noproxy '*' 127.0.0.1:{_site.Ports[0].Http}/poll &
             sleep 2
-            sed -i s/=first/=second/ app.service
-            fleetctl deploy app.service &
-            until fleetctl why app | grep 'requests under way'; do sleep 0.5; done
+            sed -i s/=first/=second/ slow.service
+            fleetctl deploy slow.service &
+            until fleetctl why slow | grep 'requests under way'; do sleep 0.5; done
             fleetctl rollback --abort
             [ ! -e stopped ]
             """);
@@ -113,7 +113,7 @@ public sealed class PlannedStopTests : IAsyncDisposable
 
     private async Task BuildReleasesAsync() => await _site.RunAsync($$"""
         printf '%s\n' [Service] "ExecStart=/bin/busybox httpd -f -p \${PORT} -h $PWD/vite/@RELEASE@" [X-Fleet] Instances=2 Port=auto \
-          Route=http://a.test 'RouteHeader=Cache-Control: no-store' AnnounceDelaySec=1 >app@.service
+          Route=http://a.test 'RouteHeader=Cache-Control: no-store' AnnounceDelaySec=1 >pages@.service
         mkdir vite; cd vite
         for release in $(seq 0 10); do
           echo "<title>$release</title><script type=module src=/main.js></script>" >index.html

@@ -2,7 +2,10 @@ using Coreutil.FunctionalTests.Fleet;
 
 namespace Coreutil.FunctionalTests.Routes;
 
-/// <summary>Three machines with unitd and an ingress each, and a pebble whose challenges reach them in turn through HAProxy.</summary>
+/// <summary>
+/// Three machines with unitd and an ingress each, and a pebble whose challenges reach them in turn through HAProxy. All sites share the
+/// loopback and the machine IDs, so each test needs its own names of units: <c>Port=auto</c> would give equal names the same port.
+/// </summary>
 internal sealed class RouteSite : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -61,7 +61,7 @@ public sealed class RouteTests : IAsyncDisposable
         await _site.StartAsync(StoreKind.BuiltIn, TimeSpan.FromDays(90));
         string[] urls = [.. Enumerable.Range(0, 12).Select(number => $"https://h{number}.good.test")];
 
-        string output = await DeployAsync("site", $"Route=https://127.0.0.1 {string.Join(' ', urls)}");
+        string output = await DeployAsync("many", $"Route=https://127.0.0.1 {string.Join(' ', urls)}");
 
         Assert.Contains("fleet orders no certificate for an IP address", output, StringComparison.Ordinal);
         await _site.UntilAsync(string.Join(" && ", urls.Select(url => $"{_site.Curl(1)} {url}/status")));
