@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Loading;
@@ -9,8 +10,11 @@ namespace Coreutil.Fleetctl.Loading;
 public sealed partial class Placeholders
 {
     public const string App = "APP";
+    private const string DefaultsFile = "default.values";
+    private const string NoSecret = "none";
     private const int LargestFile = 1 << 20;
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Dictionary<string, string>> _defaultsByDirectory = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unused = new(StringComparer.Ordinal);
     private readonly List<string> _warnings = [];
 
@@ -35,7 +39,7 @@ public sealed partial class Placeholders
     /// <summary>The names of --set that no file has had so far.</summary>
     public IEnumerable<string> Unused => _unused;
 
-    /// <summary>Names each file of --set-file that has lost a character, because it is not UTF-8.</summary>
+    /// <summary>Names each file of values that has lost a character, because it is not UTF-8.</summary>
     public IEnumerable<string> Warnings => _warnings;
 
     /// <summary>Returns the filled file. Its text keeps all lines in their places, so warnings name the right ones.</summary>
@@ -47,8 +51,15 @@ public sealed partial class Placeholders
         var filled = new List<UnitOption>();
         foreach (var (option, line) in parsed.File.Options.Zip(parsed.Lines))
         {
-            filled.Add(option with { Value = Fill(option, $"{path}:{line}") });
-            var parts = option.Value.Split('\n').Zip(filled[^1].Value.Split('\n')).Index();
+            string value = Fill(option, path, line);
+            if (IsDeclinedSecret(option, value, path))
+            {
+                lines[line - 1] = "";
+                continue;
+            }
+
+            filled.Add(option with { Value = value });
+            var parts = option.Value.Split('\n').Zip(value.Split('\n')).Index();
             foreach (var (offset, (before, after)) in parts.Where(part => part.Item.First != part.Item.Second))
             {
                 lines[line - 1 + offset] = lines[line - 1 + offset].Replace(before, after, StringComparison.Ordinal);
@@ -81,8 +92,32 @@ public sealed partial class Placeholders
         void Refuse(int line, string reason) => throw new FleetApiException($"{path}:{line}: {reason}");
     }
 
-    private string Fill(UnitOption option, string place)
+    /// <summary>A file of defaults is read only when it is needed, because a directory may use that name for something else.</summary>
+    private string? FindDefault(string name, string unitPath)
     {
+        string directory = Path.GetDirectoryName(unitPath) ?? "";
+        if (!_defaultsByDirectory.TryGetValue(directory, out var defaults))
+        {
+            string path = Path.Combine(directory, DefaultsFile);
+            _defaultsByDirectory[directory] = defaults = new(StringComparer.Ordinal);
+            foreach (var (listed, value) in File.Exists(path) ? ReadFile(path) : [])
+            {
+                defaults[listed] = value;
+            }
+        }
+
+        return name == App ? null : defaults.GetValueOrDefault(name);
+    }
+
+    /// <summary>Only a name with a default makes its secret optional, because "none" is otherwise a valid name of a secret.</summary>
+    private bool IsDeclinedSecret(UnitOption option, string value, string unitPath) =>
+        value == NoSecret
+        && option is { Section: XFleetRequirements.Section, Name: "CredentialEnvironmentFile", Value: ['@', .. var name, '@'] }
+        && FindDefault(name, unitPath) is not null;
+
+    private string Fill(UnitOption option, string path, int line)
+    {
+        string place = $"{path}:{line}";
         string filled = Placeholder().Replace(option.Value, Replace);
         if (filled.Length == 0 && option.Value.Length > 0)
         {
@@ -98,7 +133,7 @@ public sealed partial class Placeholders
                 return match.Value[1..^1];
             }
 
-            if (!_values.TryGetValue(name, out string? value))
+            if ((_values.GetValueOrDefault(name) ?? FindDefault(name, path)) is not { } value)
             {
                 string missing = name == App ? "--app NAME" : $"--set {name}=VALUE";
                 throw new FleetApiException($"{place}: @{name}@ is not set: add {missing}, or write @@{name}@@ for this text itself");
