@@ -48,8 +48,10 @@ internal sealed class DirectCheck
         }
 
         settings = settings.EndpointPort == ServiceSettings.OwnPort ? settings.WithPort(address.Port) : settings;
-        var health = FindTarget(settings);
         var primary = settings.HasPrimary ? FindTarget(settings.ForPrimaryCheck()) : null;
+
+        // Only a primary gets clients, so its answer can stand for a Check= that no other machine reaches.
+        var health = FindTarget(settings) ?? primary;
         bool isComplete = health is not null && (primary is not null || !settings.HasPrimary);
         return isComplete ? new(checks, state, endpoint!, health!, primary) : null;
 

@@ -147,6 +147,18 @@ public sealed class DirectChecksTests : IAsyncDisposable
         Assert.Empty(_asked);
     }
 
+    [Fact]
+    public async Task The_check_of_the_role_alone_finds_a_primary_whose_other_check_asks_the_loopback_address()
+    {
+        const string Private = "Check=http://127.0.0.1:8008/health\nCheckPrimary=http://:8008/primary\nSticky=true";
+        AddStandby("db@2", "m2", Private);
+        AddStandby("db@3", "m3", Private);
+        Promote("m2");
+        _cluster.Lose("m1");
+
+        Assert.Equal("m2:5432", await FindServedAsync());
+    }
+
     private string? Answer(Uri url)
     {
         string asked = $"{url.Host}{url.AbsolutePath}";
@@ -154,10 +166,10 @@ public sealed class DirectChecksTests : IAsyncDisposable
         return _passing.Contains(asked) ? null : "status 503";
     }
 
-    private PublishedState AddStandby(string name, string on)
+    private PublishedState AddStandby(string name, string on, string settings = Replica)
     {
         var withdrawal = new Withdrawal($"{on}:5432", WithdrawalReason.Standby, TimeSpan.Zero);
-        return _cluster.Set(_cluster.Serve(name, on, 5432, Replica) with { Endpoint = null, Withdrawal = withdrawal });
+        return _cluster.Set(_cluster.Serve(name, on, 5432, settings) with { Endpoint = null, Withdrawal = withdrawal });
     }
 
     private void Promote(string id)
