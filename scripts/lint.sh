@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# lint.sh [shellcheck] [eslint]: runs these linters, or both, on all shell and JavaScript files, except those in unlinted.txt.
+# lint.sh [shellcheck] [eslint] [flake8] [mypy]: runs these linters, or all, on each script of their language that is not in unlinted.txt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 unlinted=scripts/unlinted.txt
@@ -9,12 +9,13 @@ fail() {
   exit 1
 }
 
-# Sets $language to shell, javascript or nothing. The extension decides, or else the first line.
+# Sets $language to shell, javascript, python or nothing. The extension decides, or else the first line.
 detect_language() {
   local first=''
   case $1 in
     *.sh | *.bash) language=shell; return ;;
     *.js | *.mjs | *.cjs) language=javascript; return ;;
+    *.py) language=python; return ;;
   esac
   IFS= read -r -n 200 first <"$1" || true
   language=''
@@ -22,6 +23,8 @@ detect_language() {
     language=shell
   elif [[ $first =~ ^#!.*[/\ ](node|nodejs)(\ |$) ]]; then
     language=javascript
+  elif [[ $first =~ ^#!.*[/\ ]python3?(\ |$) ]]; then
+    language=python
   fi
 }
 
@@ -81,15 +84,18 @@ declare -A scripts=()
 find_scripts
 drop_unlinted
 
-shell_files=() javascript_files=()
+shell_files=() javascript_files=() python_files=() typed_files=()
 for file in "${!scripts[@]}"; do
   case ${scripts[$file]} in
     shell) shell_files+=("./$file") ;;
     javascript) javascript_files+=("./$file") ;;
+    python)
+      python_files+=("./$file")
+      [[ $file = tests/* ]] || typed_files+=("./$file") ;;
   esac
 done
 
-[ $# -gt 0 ] || set -- shellcheck eslint
+[ $# -gt 0 ] || set -- shellcheck eslint flake8 mypy
 is_clean=true
 for linter in "$@"; do
   case $linter in
@@ -98,7 +104,12 @@ for linter in "$@"; do
       install_eslint
       "$eslint_home/node_modules/.bin/eslint" --config "$eslint_home/eslint.config.mjs" --max-warnings 0 "${javascript_files[@]}" ||
         is_clean=false ;;
-    *) fail "there is no linter '$linter'; linters: shellcheck eslint" ;;
+    flake8) [ ${#python_files[@]} = 0 ] || flake8 --max-line-length 140 "${python_files[@]}" || is_clean=false ;;
+    mypy)
+      # The packages of psycopg2 and PyYAML have no types.
+      [ ${#typed_files[@]} = 0 ] || mypy --strict --scripts-are-modules --ignore-missing-imports --disable-error-code import \
+        --cache-dir out/mypy --no-error-summary "${typed_files[@]}" || is_clean=false ;;
+    *) fail "there is no linter '$linter'; linters: shellcheck eslint flake8 mypy" ;;
   esac
 done
 $is_clean || fail "the linters found the faults above"

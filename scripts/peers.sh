@@ -13,9 +13,12 @@ system_peers=(
   python3-etcd=/usr/lib/python3/dist-packages/etcd python3-etcd3=/usr/lib/python3/dist-packages/etcd3
 )
 
+# What the failover guide installs on each member, and the peers of its tests.
+failover_packages=(postgresql patroni python3-etcd pgbackrest libnss-systemd keepalived nftables haproxy)
+
 # The programs of this machine come first.
 PATH=$PATH:/usr/sbin:${cache:?}/example/commands:$cache/redis/commands:$cache/shellcheck/commands:$cache/restic-0.14/usr/bin
-PATH=$PATH:$cache/mkfs/commands
+PATH=$PATH:$cache/mkfs/commands:$cache/python-linters/commands
 
 # provide_commands NAME PACKAGE=COMMAND …: writes a script to $cache/NAME/commands for each command that this machine lacks.
 provide_commands() {
@@ -37,13 +40,18 @@ write_command() {
   local script=$1/commands/${2##*/} libraries
   [ ! -x "$script" ] || return 0
   libraries=lib/$(uname -m)-linux-gnu
-  printf '#!/bin/bash\nLD_LIBRARY_PATH=%q exec %q "$@"\n' "$1/usr/$libraries:$1/$libraries" "$2" >"$script"
+  printf '#!/bin/bash\nLD_LIBRARY_PATH=%q PYTHONPATH=%q exec %q "$@"\n' \
+    "$1/usr/$libraries:$1/$libraries" "$1/usr/lib/python3/dist-packages" "$2" >"$script"
   chmod +x "$script"
 }
 
 provide_example_peers() { provide_commands example nginx-light=nginx curl=curl procps=pgrep; }
 
-provide_shellcheck() { provide_commands shellcheck shellcheck=shellcheck || true; }
+provide_linters() {
+  provide_commands shellcheck shellcheck=shellcheck || true
+  # Their scripts name this interpreter.
+  [ ! -x /usr/bin/python3 ] || provide_commands python-linters flake8=flake8 mypy=mypy || true
+}
 
 provide_etcd() {
   unpack_packages etcd-3.4 bookworm "${host_architecture:?}" etcd-server etcd-client || true
@@ -57,7 +65,7 @@ provide_restic() {
 
 # The peers of the verb test. They run from the cache, also without root.
 provide_quick_peers() {
-  provide_shellcheck
+  provide_linters
   provide_example_peers || true
   provide_commands redis redis-server=redis-server || true
   provide_etcd
@@ -98,8 +106,16 @@ provide_host_roots() {
     python3-starlette libjs-jquery php-cli libapache2-mod-php openssl || true
   make_layer bookworm-net bookworm-systemd bookworm nftables ufw wireguard-tools wireguard-go || true
   make_layer bookworm-databases bookworm-systemd bookworm postgresql mariadb-server sqlite3 || true
-  make_layer bookworm-failover bookworm-systemd bookworm postgresql patroni python3-etcd libnss-systemd keepalived nftables haproxy || true
+  make_layer bookworm-failover bookworm-systemd bookworm "${failover_packages[@]}" || true
   make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
+}
+
+# Debian 13 as after an upgrade from 12, which leaves the old PostgreSQL installed. Only long tests use it.
+provide_upgraded_root() {
+  make_layer trixie-failover trixie-systemd trixie "${failover_packages[@]}" procps curl openssl openssh-server sudo || true
+  unpack_packages postgresql-15 bookworm "$host_architecture" postgresql-15 postgresql-client-15 libicu72 libldap-2.5-0 || return 0
+  # The tests recognise a layer by this directory.
+  mkdir -p "$cache/postgresql-15/etc"
 }
 
 provide_mounted_peers() {

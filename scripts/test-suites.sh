@@ -90,7 +90,7 @@ lint_and_build() {
 lint_sources() {
   need_sdk
   phase format check_format
-  provide_shellcheck
+  provide_linters
   phase lint lint
 }
 
@@ -119,6 +119,8 @@ check_format() {
 lint() {
   run_linter shellcheck shellcheck
   run_linter eslint npm
+  run_linter flake8 flake8
+  run_linter mypy mypy
 }
 
 # run_linter LINTER NEEDED_COMMAND

@@ -15,6 +15,8 @@ public sealed class LintTests : IDisposable
     [InlineData("test", "some tools/new", FaultyShell, "SC2086")]
     [InlineData("check", "src/Page/new.js", "console.log(nonesuch);\n", "no-undef")]
     [InlineData("check", ".ci/new", FaultyJavaScript, "no-undef")]
+    [InlineData("check", "tests/new.py", "print(nonesuch)\n", "F821")]
+    [InlineData("check", "new", "#!/usr/bin/python3\ndef double(number):\n    return 2 * number\n", "no-untyped-def")]
     public async Task A_faulty_new_script_fails(string verb, string file, string text, string rule)
     {
         _repository.Write(file, text);
