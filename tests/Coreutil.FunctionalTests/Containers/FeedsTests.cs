@@ -26,19 +26,19 @@ public sealed class FeedsTests
         pack /miniflux /usr/local/bin/miniflux
         tar -C /miniflux -c . | docker import -c 'USER nobody' -c 'CMD ["miniflux"]' - miniflux
         pack /postgres /usr/lib/postgresql/15/{bin/{initdb,postgres},lib/{plpgsql,hstore,dict_snowball}.so}
-        cp --parents -R /usr/share/{postgresql,zoneinfo} /postgres; install -d -o postgres /postgres/var/lib/postgresql/data
+        cp --parents -R /usr/share/{postgresql,zoneinfo} /postgres; install -d -o postgres /postgres/var/lib/postgresql
         cat >/postgres/start <<'END'
-        export PATH=/usr/lib/postgresql/15/bin PGDATA=/var/lib/postgresql/data
+        export PATH=/usr/lib/postgresql/15/bin PGDATA=/var/lib/postgresql/18/docker
         if [ ! -e $PGDATA/PG_VERSION ]; then
           echo $POSTGRES_PASSWORD >/tmp/password; initdb --no-sync -E UTF8 --pwfile /tmp/password
           echo host all all all scram-sha-256 >>$PGDATA/pg_hba.conf
         fi
         exec postgres -h '*' -k /tmp
         END
-        tar -C /postgres -c . | docker import -c 'USER postgres' -c 'CMD ["sh", "/start"]' - {{Registry}}/library/postgres:15
+        tar -C /postgres -c . | docker import -c 'USER postgres' -c 'CMD ["sh", "/start"]' - {{Registry}}/library/postgres:18
         {{StartRegistry}}
         docker tag miniflux {{Registry}}/miniflux
-        for image in {{Registry}}/{miniflux,library/postgres:15}; do docker push $image; docker rmi $image; done
+        for image in {{Registry}}/{miniflux,library/postgres:18}; do docker push $image; docker rmi $image; done
 
         # The databases and the ingress are on the host that stays.
         cp -R /examples/feeds /root/; echo MachineMetadata=disk=large >>/root/feeds/db.container

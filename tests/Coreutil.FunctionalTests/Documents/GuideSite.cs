@@ -15,9 +15,9 @@ internal static class GuideSite
         systemctl restart docker-registry nginx docker
         hub=127.0.0.1:5000/library
         /pack-image nginx | docker import -c 'CMD ["nginx", "-g", "daemon off;"]' - $hub/nginx:1.28-alpine
-        /pack-image postgres | docker import -c 'USER postgres' -c 'CMD ["sh", "/start"]' - $hub/postgres:15
+        /pack-image postgres | docker import -c 'USER postgres' -c 'VOLUME /var/lib/postgresql' -c 'CMD ["sh", "/start"]' - $hub/postgres:18
         docker push $hub/nginx:1.28-alpine
-        docker push $hub/postgres:15
+        docker push $hub/postgres:18
         systemctl stop docker.socket docker containerd
         """;
 
