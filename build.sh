@@ -109,9 +109,13 @@ Long tests:
       let 50 previews expire, and cut ssh at each step of an upgrade (needs root)
   soak --target failover
       deploy that database, reboot and replace its machines, move its address, and check the forecast of outages (needs root)
+  soak --target postgres
+      stall that database, fill its disks, update its recipe, and upgrade it to a new major version (needs root)
+  soak --target archive
+      take that database's bucket away, and recover it to a point in time and from the loss of all disks (needs root)
   soak --target matrix [--cells PATTERN]
       break the power, disk, links and daemons of a machine in each role of that site, and time the visits and the alerts (needs root)
-      (PATTERN is a regular expression for FAULT/ROLE, such as disk-hangs/address; all cells take an hour and a half)
+      (PATTERN is a regular expression for FAULT/ROLE, such as disk-hangs/address; all cells take two and a half hours)
   soak --target calm [--minutes N]
       run that site for 20 minutes beside 20 busy processes, and check that nothing restarts, moves or raises an alert (needs root)
   soak --target power [--cells PATTERN] [--rounds N]
@@ -348,20 +352,22 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 run_long '*.Laptop.'{Preview,RemoteSetup}Tests ;;
-    outages | failover | matrix | calm | power | damage)
+    outages | failover | postgres | archive | matrix | calm | power | damage)
       [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
       provide_system_peers
       launcher=(with_peers)
       case $target in
         outages) COREUTIL_SOAK=1 run_long '*.Failover.LossTests' ;;
         failover) COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase,SilentPrimary}Tests ;;
+        postgres) provide_upgraded_root; COREUTIL_SOAK=1 run_long '*.Failover.'{DatabaseCheck,RecipeUpdate}Tests ;;
+        archive) provide_upgraded_root; COREUTIL_SOAK=1 run_long '*.Failover.ArchiveTests' ;;
         matrix) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Failover.MatrixTests' ;;
         power) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells COREUTIL_CUTS=${rounds:-2} run_long '*.Durability.PowerCutTests' ;;
         damage) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Durability.DamageTests' ;;
         calm) COREUTIL_SOAK=1 COREUTIL_CALM_MINUTES=${minutes:-20} run_long '*.Failover.CalmTests' ;;
       esac ;;
-    *) fail "soak has no target '$target'; targets: alerts backups calm crashes damage failover footprint growth laptop matrix memory \
-outages power repetitions restarts visitors" ;;
+    *) fail "soak has no target '$target'; targets: alerts archive backups calm crashes damage failover footprint growth laptop matrix \
+memory outages postgres power repetitions restarts visitors" ;;
   esac
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tree.sh PROGRAM DIR: installs the program with its links, units, man pages, completions and documents below DIR/usr.
+# tree.sh PROGRAM DIR: installs the program with its links, units, man pages, completions, documents and recipes below DIR/usr.
 # EMULATOR names the command that runs a program of another architecture.
 set -euo pipefail
 program=$(realpath "$1") usr=$(realpath -m "$2")/usr
@@ -20,6 +20,10 @@ install -D -m 644 -t "$usr/lib/coreutil" packaging/prometheus/alerts.yml
 for page in man/*.[1-8]; do install -D -m 644 -t "$usr/share/man/man${page##*.}" "$page"; done
 install -D -m 644 -t "$usr/share/doc/coreutil" LICENSE THIRD-PARTY-NOTICES README.md CHANGELOG.md
 find docs -type f -exec install -D -m 644 {} "$usr/share/doc/coreutil/{}" \;
+find examples/{address,postgres*} -name __pycache__ -prune -o -type f -print | while IFS= read -r file; do
+  if [ -x "$file" ]; then mode=755; else mode=644; fi
+  install -D -m "$mode" "$file" "$usr/share/doc/coreutil/$file"
+done
 
 mkdir -p "$usr"/share/{bash-completion/completions,zsh/vendor-completions,fish/vendor_completions.d}
 for name in coreutil "${links[@]}"; do

@@ -25,11 +25,15 @@ footprint      soak --target footprint
 alerts         soak --target alerts
 visitors       soak --target visitors
 failover       soak --target failover
+postgres       soak --target postgres
+archive        soak --target archive
 laptop         soak --target laptop
 outages        soak --target outages
 matrix-address soak --target matrix --cells /address
 matrix-leaders soak --target matrix --cells /engine
 matrix-web     soak --target matrix --cells /web
+matrix-primary soak --target matrix --cells /primary
+matrix-sync    soak --target matrix --cells /sync
 calm           soak --target calm
 power          soak --target power
 damage         soak --target damage

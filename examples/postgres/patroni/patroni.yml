@@ -3,8 +3,8 @@ etcd:
   # Each member serves only its own machine, so Patroni must not look for the others.
   use_proxies: true
 
-# Patroni reads this section only for a new database. Change a running one with 'patronictl edit-config'.
 bootstrap:
+  # All instances share these settings. A deployment applies your changes, except to one that 'patronictl edit-config' has changed.
   dcs:
     # A standby replaces a lost primary after ttl seconds, which must be at least loop_wait + 2 * retry_timeout.
     ttl: 20
@@ -13,13 +13,18 @@ bootstrap:
     # PostgreSQL acknowledges a commit only when a standby has it, and only that standby may take over.
     synchronous_mode: true
     synchronous_mode_strict: true
+    # That standby may lack a part of the log, such as the unused end of an archived segment, but never a commit. So no lag bars it.
+    maximum_lag_on_failover: 1099511627776
+    # A primary that has crashed gives up its role if it is not back within these seconds.
+    primary_start_timeout: 15
     # Without etcd, the primary goes on while it reaches all standbys.
     failsafe_mode: true
     postgresql:
       use_pg_rewind: true
       parameters:
-        # A machine that returns needs the log that was written without it.
+        # A machine that returns takes the log that it has missed from the primary, and older log from the archive.
         wal_keep_size: 1GB
+  # This counts only for a new database.
   initdb: [encoding: UTF8, locale: C.UTF-8, data-checksums]
 
 postgresql:
@@ -31,6 +36,7 @@ postgresql:
     - local all postgres trust
     - host all all all scram-sha-256
     - host replication postgres all scram-sha-256
+  # These parameters prevail over those above, and over patronictl.
   parameters:
     unix_socket_directories: RUNTIME_DIRECTORY
     # Commits wait this long for a synchronous standby that has died.

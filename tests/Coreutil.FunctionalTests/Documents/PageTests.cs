@@ -41,6 +41,17 @@ public sealed class PageTests
     }
 
     [Fact]
+    public void A_cluster_gets_a_site_with_database_and_address_in_six_commands_without_a_login_on_a_server()
+    {
+        const int SetVault = 1;
+        var steps = Page.Steps(Page.WithoutSavedFiles(Page.Read("docs/guides/failover.md")));
+        var needed = steps.TakeWhile(step => !step.Command.StartsWith("curl ", StringComparison.Ordinal));
+
+        Assert.All(steps, step => Assert.Equal("laptop", step.Host));
+        Assert.InRange(SetVault + needed.Count(), 2, 6);
+    }
+
+    [Fact]
     public void The_figures_of_the_README_are_those_of_the_last_measurement()
     {
         string speed = Page.Read("README.md").Split("## Speed")[1].Split("\n## ")[0];

@@ -7,7 +7,7 @@ namespace Coreutil.FunctionalTests.Documents;
 internal sealed class Reader(HostNetwork network) : IDisposable
 {
     private static readonly TimeSpan _longestCommand = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan _longestVagrantCommand = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan _longestSlowCommand = TimeSpan.FromMinutes(15);
 
     private readonly Dictionary<(string User, string Host), LoginShell> _shells = [];
     private readonly Dictionary<LoginShell, Step> _waiting = [];
@@ -60,8 +60,13 @@ internal sealed class Reader(HostNetwork network) : IDisposable
         }
     }
 
-    private static TimeSpan LimitOf(string command) =>
-        command.StartsWith("vagrant ", StringComparison.Ordinal) ? _longestVagrantCommand : _longestCommand;
+    /// <summary>Vagrant boots machines, and a new PostgreSQL copies itself twice, after a recovery has waited for the archive.</summary>
+    private static TimeSpan LimitOf(string command)
+    {
+        bool isSlow = command.StartsWith("vagrant ", StringComparison.Ordinal)
+            || command.Contains("examples/postgres", StringComparison.Ordinal);
+        return isSlow ? _longestSlowCommand : _longestCommand;
+    }
 
     private async Task<LoginShell> ShellOfAsync(string user, string host)
     {

@@ -8,7 +8,10 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Failover;
 
-/// <summary>Three members with the site of the guide to failover. Host 8 is outside, has the bucket, and writes rows over HTTPS.</summary>
+/// <summary>
+/// Three members with the site of the guide to failover, and the laptop of its reader. Host 8 is outside, has the bucket, and writes rows
+/// over HTTPS.
+/// </summary>
 internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
 {
     public const string Guide = "docs/guides/failover.md";
@@ -30,6 +33,10 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
 
     public NspawnHost Outside => this[8];
 
+    public SiteBucket Bucket => new(Outside);
+
+    public SiteLaptop Laptop => new(Network["laptop"]);
+
     /// <summary>The member that takes the test's commands.</summary>
     public NspawnHost First => this[Members[0]];
 
@@ -48,11 +55,29 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
     public static async Task<FailoverSite> CreateAsync() =>
         new(await FaultyNetwork.StartAsync($"{CacheDirectory.Of("bookworm-failover")}:{NspawnHost.Root}"));
 
+    /// <param name="hasOldVersion">The hosts also have the PostgreSQL of Debian 12, as after an upgrade.</param>
+    public static async Task<FailoverSite> CreateOnDebian13Async(bool hasOldVersion = false)
+    {
+        string root = $"{CacheDirectory.Of("trixie-failover")}:{NspawnHost.NewestRoot}";
+        return new(await FaultyNetwork.StartAsync(hasOldVersion ? $"{CacheDirectory.Of("postgresql-15")}:{root}" : root));
+    }
+
     public async Task FormClusterAsync()
     {
-        await Task.WhenAll(Members.Select(BootAsync).Append(BackupSite.StartStoreAsync(Network, Bind("tests", "/tests"))));
+        var store = BackupSite.StartStoreAsync(Network, Bind("tests", "/tests"));
+        await Task.WhenAll([store, SiteLaptop.BootAsync(Network), .. Members.Select(BootAsync)]);
+        await Bucket.StartAsync();
         await Pebble.StartAsync(First, "ca.example.com");
-        await First.ShellAsync($"coreutil setup {OptionsOf(1)} --private-ports --acme-email ann@example.com");
+        await JoinMembersAsync();
+    }
+
+    /// <summary>Makes a new cluster of the members, which have booted.</summary>
+    public async Task JoinMembersAsync()
+    {
+        await Task.WhenAll(Members.Select(number => Bucket.AdmitAsync(this[number])));
+        await Laptop.ConnectAsync([.. Members.Select(number => this[number])]);
+        string certificates = Members[0] == 1 ? "--acme-email ann@example.com" : "";
+        await First.ShellAsync($"coreutil setup {OptionsOf(Members[0])} --private-ports {certificates}");
         string[] joins = await SetupTests.InviteAsync(First, 2);
         await Task.WhenAll(Members.Skip(1).Zip(joins, (number, join) => this[number].ShellAsync($"{join} {OptionsOf(number)}")));
         Assert.Equal("0\n", await First.UntilAsync("grep . /root/ended"));
@@ -71,7 +96,6 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
             systemctl disable --now haproxy
             cp -R /examples /root/
             echo {Address} feeds.example.com >>/etc/hosts
-            {BackupSite.WriteLogins}
             sync --file-system /root
             """);
         _reboots.Add(host.FollowRebootsAsync(_end.Token));
@@ -88,6 +112,11 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
     public async Task DeployAsync()
     {
         await FollowAsync("Run the database", "Connect your program", "Keep the address");
+        await StartWriterAsync();
+    }
+
+    public async Task StartWriterAsync()
+    {
         await SqlAsync("""
             INSERT INTO users (username) VALUES ('ann');
             INSERT INTO api_keys (user_id, token, description) VALUES (1, 'token', 'test');
@@ -103,8 +132,16 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
 
     public static string Script(string name) => $"/tests/Coreutil.FunctionalTests/Failover/{name}";
 
-    public async Task<string> SqlAsync(string sql, string app = "pg") =>
-        (await First.ShellAsync($"fleetctl exec --app {app} db psql -qAt -v ON_ERROR_STOP=on app <<'SQL'\n{sql}\nSQL")).Trim();
+    public async Task<string> SqlAsync(string sql, string app = "pg", string database = "app") =>
+        (await First.ShellAsync($"fleetctl exec --app {app} db psql -qAt -v ON_ERROR_STOP=on {database} <<'SQL'\n{sql}\nSQL")).Trim();
+
+    /// <summary>Waits until the primary says something about its archive, and returns that.</summary>
+    public async Task<string> AwaitArchiveAsync(string pattern = "^Works", string app = "pg")
+    {
+        string read = $"fleetctl exec --app {app} db cat /run/{app}-db/archive-status";
+        string wait = $"until {read} | grep -E '{pattern}'; do [ $SECONDS -lt 300 ] || {{ {read}; exit 1; }}; sleep 3; done 2>/dev/null";
+        return await First.TypeAsync(wait);
+    }
 
     /// <summary>Waits until the site would survive the next loss. It only looks, and changes nothing.</summary>
     public async Task SettleAsync()
@@ -120,7 +157,7 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
         var outcome = await First.RunAsync(Wait, TimeSpan.FromMinutes(4));
         if (outcome.ExitCode != 0)
         {
-            var logs = await First.RunAsync("fleetctl logs --lines 15 --app pg 'db@*' 2>&1");
+            var logs = await First.RunAsync("fleetctl logs --lines 40 --app pg 'db@*' 2>&1");
             TestContext.Current.TestOutputHelper!.WriteLine(logs.Output);
         }
 
@@ -194,11 +231,19 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
     public async Task<int> ReadTimelineAsync() =>
         Convert.ToInt32(await SqlAsync("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"), fromBase: 16);
 
-    public async Task AssertNoRowIsLostAsync()
+    /// <summary>Returns when each row was acknowledged that a database lacks.</summary>
+    public async Task<double[]> FindLostRowsAsync(string app)
     {
-        string[] acknowledged = [.. ReadRows().Select(row => row[1])];
+        string[][] acknowledged = [.. ReadRows()];
+        HashSet<string> stored = [.. (await SqlAsync("SELECT title FROM categories", app)).Split('\n')];
+        return [.. acknowledged.Where(row => !stored.Contains(row[1])).Select(row => double.Parse(row[0], CultureInfo.InvariantCulture))];
+    }
+
+    public async Task AssertNoRowIsLostAsync(string app = "pg")
+    {
+        string[][] acknowledged = [.. ReadRows()];
         Assert.NotEmpty(acknowledged);
-        Assert.Empty(acknowledged.Except((await SqlAsync("SELECT title FROM categories")).Split('\n')));
+        Assert.Empty(await FindLostRowsAsync(app));
         Report($"0 of {acknowledged.Length} acknowledged rows are lost");
     }
 

@@ -7,12 +7,13 @@ namespace Coreutil.FunctionalTests.Failover;
 public sealed class FailoverTests
 {
     [Fact]
-    public async Task The_site_of_the_guide_keeps_its_rows_through_a_power_cut_a_reboot_a_dropped_table_and_a_half_dead_machine()
+    public async Task The_site_of_the_guide_keeps_its_rows_through_a_power_cut_a_reboot_two_mistakes_and_half_dead_machines()
     {
         await using var site = await CreateAsync();
         await site.FormClusterAsync();
         await site.DeployAsync();
-        await site.FollowAsync("See what a failure would cost", "Bring back a dropped table");
+        await site.AwaitArchiveAsync();
+        await site.FollowAsync("See what a failure would cost", "Go back in time", "Bring back a dropped table");
         await site.First.TypeAsync("""
             runuser -u nobody -- etcdctl set /service/other 1
             runuser -u nobody -- etcdctl rm /patroni/pg/pg/leader 2>&1 | grep 'is protected'
@@ -29,6 +30,7 @@ public sealed class FailoverTests
         Assert.NotEqual(primary, await site.FindAsync("primary"));
 
         await site.FollowAsync("Reboot");
+        await DatabaseCheckTests.StopPostmasterAsync(site);
         await SurviveHalfDeadMachineAsync(site);
         await site.AssertNoRowIsLostAsync();
     }
@@ -39,7 +41,7 @@ public sealed class FailoverTests
         SkipUnlessSoaking();
         await using var site = await CreateAsync();
         await site.FormClusterAsync();
-        await PrepareOneMemberAsync(site);
+        await DeployUnpreparedAsync(site);
         await site.DeployAsync();
         await site.First.TypeAsync("""
             runuser -u nobody -- sh -ec 'etcdctl set /greeting again; etcdctl3 put bare-key 2; etcdctl3 lease grant 5; etcdctl3 lock x true'
@@ -50,6 +52,24 @@ public sealed class FailoverTests
         await RestoreRelatedTableAsync(site);
         await DeployStagingAsync(site);
         await ReplaceAsync(site);
+        await site.AssertNoRowIsLostAsync();
+    }
+
+    [Fact]
+    public async Task A_container_of_the_guide_takes_the_place_of_the_program_and_follows_the_primary()
+    {
+        SkipUnlessSoaking();
+        await using var site = await CreateAsync();
+        await site.FormClusterAsync();
+        await Task.WhenAll(site.Members.Select(number => site[number].ShellAsync("""
+            set -e -o pipefail
+            systemctl enable --now docker
+            /tests/Coreutil.FunctionalTests/Documents/pack-image miniflux | docker import -c 'CMD ["miniflux"]' - miniflux/miniflux:2.2.0
+            """)));
+        await site.DeployAsync();
+        await site.FollowAsync("Use a container instead");
+        await site.First.TypeAsync("docker ps | grep miniflux/miniflux");
+        await DatabaseCheckTests.StopPostmasterAsync(site);
         await site.AssertNoRowIsLostAsync();
     }
 
@@ -67,7 +87,7 @@ public sealed class FailoverTests
     }
 
     /// <summary>The database refuses to start while a member leaves its keys open. The guide then makes the second attempt.</summary>
-    private static async Task PrepareOneMemberAsync(FailoverSite site)
+    private static async Task DeployUnpreparedAsync(FailoverSite site)
     {
         await site.First.TypeAsync("""
             mkdir -p /etc/confd/{conf.d,templates}
@@ -75,10 +95,12 @@ public sealed class FailoverTests
             echo '{{getv "/greeting"}}' >/etc/confd/templates/greeting.tmpl
             etcdctl set /greeting hello
             coreutil setup --enable-v3
-            examples/postgres/prepare.sh pg
+            fleetctl drain n3
+            examples/postgres/prepare.sh pg 2>&1 | grep 'WARNING: n3 is drained'
+            fleetctl undrain n3
             echo -n first | fleetctl secret set pg-password
             """);
-        await site.First.FailsAsync($"{Deploy} --app pg", "run prepare.sh here");
+        await site.First.FailsAsync($"{Deploy} --app pg", "run prepare.sh");
         await site.First.TypeAsync("fleetctl destroy --app pg; fleetctl secret rm pg-password");
     }
 
@@ -135,6 +157,7 @@ public sealed class FailoverTests
 
         await site.First.TypeAsync($"coreutil setup remove --yes --force n{dead}");
         var spare = await site.BootAsync(4);
+        await site.Bucket.AdmitAsync(spare);
         await spare.TypeAsync($"{(await SetupTests.InviteAsync(site.First, 1))[0]} {site.OptionsOf(4)}");
         site.Members.Add(4);
         await site.First.TypeAsync($"fleetctl data use --empty --app pg {instance}");

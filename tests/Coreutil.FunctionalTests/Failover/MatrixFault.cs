@@ -4,7 +4,7 @@ using Coreutil.FunctionalTests.Faults;
 namespace Coreutil.FunctionalTests.Failover;
 
 /// <summary>A row of the matrix in docs/reference/faults.md.</summary>
-/// <param name="Cause">Gets the faulty machine, and that of the database's primary.</param>
+/// <param name="Cause">Gets the faulty machine, and that of the database's primary. The primary gets its synchronous standby.</param>
 /// <param name="Alert">A pattern for the line of a message that names the right part.</param>
 internal sealed record MatrixFault(string Name, Func<FaultyHost, FaultyHost, Task<Undo>> Cause, string Alert)
 {

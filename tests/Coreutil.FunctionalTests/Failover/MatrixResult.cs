@@ -58,6 +58,11 @@ internal sealed record MatrixResult(MatrixFault Fault, string[] Roles)
             misses.Add("visits fail for too long");
         }
 
+        if (Pause > VisitsGoal)
+        {
+            misses.Add("writes pause for too long");
+        }
+
         if (Alert?.Time > AlertGoal)
         {
             misses.Add("the alert is late");

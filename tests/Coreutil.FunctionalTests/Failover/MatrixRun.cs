@@ -6,8 +6,8 @@ using static Coreutil.FunctionalTests.Failover.FailoverSite;
 namespace Coreutil.FunctionalTests.Failover;
 
 /// <summary>
-/// Causes one fault on a deployed site, and watches it from outside. The faulty machine has a web instance, and the standby that no
-/// commit waits for, so that the database does not decide the result.
+/// Causes one fault on a deployed site, and watches it from outside. The faulty machine has a web instance. Unless a role of the database
+/// is named, it has the standby that no commit waits for, so that the database does not decide the result.
 /// </summary>
 internal sealed class MatrixRun(FailoverSite site, Pager pager)
 {
@@ -19,15 +19,17 @@ internal sealed class MatrixRun(FailoverSite site, Pager pager)
 
     private static readonly string[] _movableRoles = ["engine", "etcd", "address"];
 
-    /// <param name="roles">The faulty machine gets those of address, etcd and engine that are named, and loses the others.</param>
+    /// <param name="roles">
+    /// The faulty machine gets those of address, etcd and engine that are named, and loses the others. With primary or sync it gets all.
+    /// </param>
     public async Task<MatrixResult> MeasureAsync(MatrixFault fault, params string[] roles)
     {
         var (victim, witness) = await ArrangeAsync(roles);
-        var primary = site.Faults[await site.FindAsync("primary")];
+        var partner = site.Faults[await site.FindAsync(roles is ["primary"] ? "sync" : "primary")];
         await Pager.ConnectAsync(witness);
 
         double begun = Now;
-        Undo undo = await fault.Cause(site.Faults[victim], primary);
+        Undo undo = await fault.Cause(site.Faults[victim], partner);
         while (Now < begun + Patience && !IsOver())
         {
             await Task.Delay(500);
@@ -69,13 +71,16 @@ internal sealed class MatrixRun(FailoverSite site, Pager pager)
 
     private bool IsCalm(double since) => site.ReadFailedVisits(Math.Max(since, Now - Calm)).Length == 0 && site.LastRow > Now - Calm;
 
-    /// <summary>Returns the machine for the fault, and that of the synchronous standby, which gets the other roles.</summary>
-    private async Task<(int Victim, NspawnHost Witness)> ArrangeAsync(string[] roles)
+    /// <summary>Returns the machine for the fault, and that of a standby, which gets the other roles.</summary>
+    private async Task<(int Victim, NspawnHost Witness)> ArrangeAsync(string[] named)
     {
+        string databaseRole = named is ["primary" or "sync"] ? named[0] : "async";
+        string[] roles = databaseRole == "async" ? named : _movableRoles;
+
         // An earlier fault may have moved the web instance away.
         await site.First.TypeAsync("fleetctl rebalance");
-        int victim = await site.FindAsync("async");
-        int witness = await site.FindAsync("sync");
+        int victim = await site.FindAsync(databaseRole);
+        int witness = await site.FindAsync(databaseRole == "async" ? "sync" : "async");
         foreach (string role in _movableRoles)
         {
             if (roles.Contains(role) || await site.FindAsync(role) == victim)
@@ -86,9 +91,9 @@ internal sealed class MatrixRun(FailoverSite site, Pager pager)
 
         await site.SettleAsync();
         await site.First.UntilAsync($@"fleetctl list-units | tee /dev/stderr | grep 'web@.*/10\.0\.0\.{victim}\s.*running'");
-        foreach (string role in _movableRoles.Append("async"))
+        foreach (string role in _movableRoles.Append(databaseRole))
         {
-            bool isWanted = role == "async" || roles.Contains(role);
+            bool isWanted = role == databaseRole || roles.Contains(role);
             Assert.True(isWanted == (await site.FindAsync(role) == victim), $"the role {role} has moved before the fault on n{victim}");
         }
 

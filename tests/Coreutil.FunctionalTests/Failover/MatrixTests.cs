@@ -7,7 +7,7 @@ namespace Coreutil.FunctionalTests.Failover;
 public sealed class MatrixTests
 {
     /// <summary>The roles that share a machine, and so a run.</summary>
-    private static readonly string[][] _placements = [["address"], ["etcd", "engine"], ["web"]];
+    private static readonly string[][] _placements = [["address"], ["etcd", "engine"], ["web"], ["primary"], ["sync"]];
 
     [Fact]
     public async Task Visits_recover_in_45_seconds_an_alert_comes_in_120_and_all_heals_after_each_fault_on_each_role()
@@ -19,7 +19,8 @@ public sealed class MatrixTests
             where roles.Any(role => Cells.Selects($"{fault.Name}/{role}"))
             select (fault, roles)).ToList();
         string names = string.Join(' ', MatrixFault.All.Select(fault => fault.Name));
-        Assert.True(cells.Count > 0, $"no FAULT/ROLE matches '{Cells.Pattern}'; faults: {names}; roles: address etcd engine web");
+        string allRoles = string.Join(' ', _placements.SelectMany(roles => roles));
+        Assert.True(cells.Count > 0, $"no FAULT/ROLE matches '{Cells.Pattern}'; faults: {names}; roles: {allRoles}");
 
         await using var site = await CreateAsync();
         await site.FormClusterAsync();

@@ -14,7 +14,7 @@ public sealed class PlannedChangeTests
         await site.DeployAsync();
 
         const string Edit = "echo '    work_mem: 8MB' >>examples/postgres/patroni/patroni.yml";
-        await ChangeAsync(site, "deployment", () => site.First.TypeAsync($"{Edit}; {Deploy} --app pg"));
+        await ChangeAsync(site, "deployment", () => site.Laptop.TypeAsync($"{Edit}; {Deploy} --app pg"));
         Assert.Equal("8MB", await site.SqlAsync("SHOW work_mem"));
         await ChangeAsync(site, "reboot --all", () => RebootAllAsync(site, killsEngines: false));
 

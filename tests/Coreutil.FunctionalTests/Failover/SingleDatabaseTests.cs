@@ -18,8 +18,8 @@ public sealed class SingleDatabaseTests
             fleetctl deploy --app pg --set DB_PORT=5433 pg
             fleetctl exec pg-db psql -h localhost -p 5433 -c 'CREATE ROLE app LOGIN' -c 'CREATE DATABASE app OWNER app'
             echo -n unused | fleetctl secret set pg-password
-            sed -i s/Instances=3/Instances=1/ feeds/web@.service
             """);
+        await site.Laptop.TypeAsync($"{SiteLaptop.UnpackRecipes}; sed -i s/Instances=3/Instances=1/ feeds/web@.service");
         await site.FollowAsync("Keep the address");
         await site.First.TypeAsync("fleetctl data backup pg-db; fleetctl status --failover");
         await site.First.FailsAsync("fleetctl reboot --all", $"WARNING: {Url} is down while");

@@ -1,0 +1,87 @@
+"""Lets PostgreSQL replay an archive's log on a restored backup. It takes no clients meanwhile, and archives nothing."""
+import os
+import re
+import shlex
+import signal
+import subprocess
+from contextlib import closing
+from datetime import datetime
+from pathlib import Path
+
+import psycopg2.extensions
+
+from instance import Instance, Refusal, log
+from sql import connect_locally, fetch
+from wal import parse_position
+
+# The source was a standby once, or Patroni made it wait for one.
+SETTING_OF_SOURCE = re.compile(r"\s*(recovery_target|primary_|restore_command|synchronous_standby_names)")
+LAST_COMMIT = re.compile(r"last completed transaction was at log time (\S+) (\S+)\+00")
+LAST_POSITION = re.compile(r"redo done at (\S+)")
+
+
+class Replay:
+    def __init__(self, instance: Instance, programs: Path, data: Path, fetch_command: list[str], timeline: int) -> None:
+        self._instance = instance
+        self._programs = programs
+        self._data = data
+        self._sockets = instance.runtime / "recovering"
+        self.last_commit: str | None = None
+        self.position = 0
+
+        # PostgreSQL takes any error for the end of the log, unless its code is above 125. pgBackRest ends with 1 for a missing file.
+        restore_command = f"{shlex.join(fetch_command)} %f %p || exit $(($? == 1 ? 1 : 255))"
+        self._settings = {
+            "restore_command": restore_command,
+            "recovery_target_timeline": str(timeline),
+            "recovery_target_action": "promote",
+            "archive_mode": "off",
+            "hot_standby": "off",
+            "listen_addresses": "",
+            "port": str(instance.port),
+            "unix_socket_directories": str(self._sockets),
+            "hba_file": str(data / "pg_hba.conf"),
+            "ident_file": str(data / "pg_ident.conf"),
+            "synchronous_commit": "local",
+            "default_transaction_read_only": "off",
+            "max_logical_replication_workers": "0",
+            "logging_collector": "off",
+            "log_destination": "stderr",
+            "log_min_messages": "warning",
+            "lc_messages": "C",
+            "timezone": "UTC",
+        }
+        self._sockets.mkdir(exist_ok=True)
+        config = data / "postgresql.conf"
+        config.write_text("".join(line for line in config.read_text().splitlines(keepends=True) if not SETTING_OF_SOURCE.match(line)))
+        (data / "recovery.signal").touch()
+
+    def run(self, moment: datetime | None) -> bool:
+        """Returns False if the log ends before the moment. PostgreSQL knows that it has reached it only by a later commit."""
+        target = {} if moment is None else {"recovery_target_time": moment.isoformat(" ")}
+        options = [f"--{name}={value}" for name, value in (self._settings | target).items()]
+        command = [str(self._programs / "postgres"), "-D", str(self._data), *options]
+        is_done = has_run_out = False
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, errors="replace") as server:
+            for line in server.stderr or []:
+                log(line.rstrip())
+                if commit := LAST_COMMIT.search(line):
+                    self.last_commit = f"{commit[1]}T{commit[2]}Z"
+                if end := LAST_POSITION.search(line):
+                    self.position = parse_position(end[1])
+                has_run_out |= "recovery ended before configured recovery target was reached" in line
+                if "database system is ready to accept connections" in line:
+                    try:
+                        self._take_over()
+                        is_done = True
+                    finally:
+                        server.send_signal(signal.SIGINT)
+        if not has_run_out and (not is_done or server.returncode != 0):
+            raise Refusal("PostgreSQL cannot replay the archive: correct what its lines above name, and repeat the command")
+        return is_done
+
+    def _take_over(self) -> None:
+        """The standbys and the other units log in with the password of this application."""
+        with closing(connect_locally(str(self._sockets), self._instance.port)) as connection:
+            password = psycopg2.extensions.encrypt_password(os.environ["PATRONI_SUPERUSER_PASSWORD"], "postgres", connection)
+            fetch(connection, "ALTER ROLE postgres PASSWORD %s", password)

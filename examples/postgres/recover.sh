@@ -1,0 +1,36 @@
+#!/bin/bash
+# recover.sh FROM TO TIME [OPTION…]: deploys the new application TO with all databases and roles that FROM had at TIME.
+# TIME has a zone, as in 2026-12-24T10:00:00Z, or is "latest". The options go to 'fleetctl deploy', after the values of postgres.values.
+# FROM need not exist any more, because only its archive is read.
+set -euo pipefail
+recipe=$(dirname "$0")
+
+fail() { echo "recover.sh: $*" >&2; exit 1; }
+
+[ $# -ge 3 ] || fail "name the source, the new application and the time, as in: recover.sh pg rescue 2026-12-24T10:00:00Z"
+from=$1 to=$2 time=$3
+shift 3
+moment='^[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)? ?(Z|UTC|[+-][0-9]{2}(:?[0-9]{2})?)$'
+[[ $from =~ ^[a-z][a-z0-9-]*(/[a-z0-9-]+)?$ ]] || fail "'$from' is neither APP nor APP/ARCHIVE"
+[[ $time = latest || $time =~ $moment ]] || fail "'$time' is not 'latest', and no time with a zone, such as 2026-12-24T10:00:00+01:00"
+
+# This is the longest timeout. A recovery that fails ends the deployment at once.
+[[ " $*" = *' --timeout'* ]] || set -- --timeout 1h "$@"
+
+# A preview may have no backups, and an archive would outlast it.
+files=("$recipe")
+[[ " $*" != *' --expire'* ]] || files=(--set IS_PREVIEW=yes "$recipe/db@.service" "$recipe/login.service")
+
+set -- --strict --app "$to" --set-file "$recipe/postgres.values" "$@" --set "RECOVER_FROM=$from" --set "RECOVER_TIME=$time" \
+  --set "RECOVER_ID=recovered-$(date -u +%Y%m%d-%H%M%S)-$RANDOM" "${files[@]}"
+
+"$recipe/prepare.sh" --renew "$to" >&2
+output=$(mktemp)
+trap 'rm "$output"' EXIT
+if ! fleetctl deploy "$@" 2>&1 | tee "$output"; then
+  reason=$(sed -n 's/^ *Refused: //p' "$output" | tail -n 1)
+  [ -z "$reason" ] || fail "$reason. Repeat the command with the correction, or give up with: fleetctl destroy --app $to"
+  fail "$to is not ready, for the reason above. If that is only the timeout, the recovery goes on: see $recipe/README.md"
+fi
+# shellcheck disable=SC2016 # The instance's shell expands it.
+fleetctl exec --app "$to" db sh -c 'tail -n 1 "$STATE_DIRECTORY/data/recovered"' </dev/null
