@@ -23,7 +23,10 @@ public sealed class PackageTests : IDisposable
 
         Assert.Equal("755 . \n755 ./usr \n755 ./usr/lib \n777 ./lib usr/lib\n", await Published.ShellAsync($"cd {host} && find . ./usr ./usr/lib ./lib -maxdepth 0 -printf '%m %p %l\\n'"));
         Assert.Equal("etcdctl version 2.3.8\n", await Published.ShellAsync($"/usr/sbin/chroot --userspec=65534:65534 {host} /usr/bin/etcdctl --version"));
-        Assert.Equal("", await Published.ShellAsync($"find {host} -name '*.service' -not -path '{host}/usr/lib/systemd/system/*'"));
+        string recipes = $"{host}/usr/share/doc/coreutil/examples";
+        string elsewhere = $"-not -path '{host}/usr/lib/systemd/system/*' -not -path '{recipes}/*'";
+        Assert.Equal("", await Published.ShellAsync($"find {host} -name '*.service' {elsewhere}"));
+        await Published.ShellAsync($"diff -r -x __pycache__ examples/postgres {recipes}/postgres && test -x {recipes}/postgres/prepare.sh");
     }
 
     [Fact]
@@ -112,7 +115,7 @@ public sealed class PackageTests : IDisposable
 
         await Published.ShellAsync($"""
             export SOURCE_DATE_EPOCH=$(date +%s -d "$(jq -r .metadata.timestamp {release}/*.cdx.json)")
-            cp -R --parents packaging man docs LICENSE THIRD-PARTY-NOTICES *.md src/Coreutil/packages.lock.json {_directory.Path}
+            cp -R --parents packaging man docs examples LICENSE THIRD-PARTY-NOTICES *.md src/Coreutil/packages.lock.json {_directory.Path}
             cp --parents out/coreutil out/coreutil.libraries {_directory.Path}
             cd {_directory.Path}
             umask 002; TZ=Asia/Tokyo packaging/package.sh out/coreutil again
