@@ -96,6 +96,8 @@ unpack() {
   mkdir -p "$tree/$prefix"
   tar -C "$tree/$prefix" --strip-components=1 --no-same-owner -xzf "$work/archive" || fail "cannot unpack $source in $work"
   check_architecture "$tree/$prefix/bin/coreutil"
+  # The recipes are for the computer that deploys them.
+  rm -rf "$tree/$prefix/share/doc/coreutil/examples"
   $has_etcd || find "$tree" \( -name 'etcd*' -o -name '_etcd*' \) ! -name '*.md' -exec rm {} +
   if [ "$prefix" = opt ]; then
     mkdir -p "$tree/etc"

@@ -38,7 +38,8 @@ public sealed class ArchiveTests
         int primary = await site.FindAsync("primary");
         long beforeGap = await PassSecondAsync();
         await WriteSegmentsAsync(site, 2);
-        await site[primary].UntilAsync("! ls /var/lib/pg-db-?/data/pg_wal/archive_status/*.ready");
+        await site[primary].TypeAsync(
+            "while sleep 1; ls /var/lib/pg-db-?/data/pg_wal/archive_status/*.ready; do [ $SECONDS -lt 60 ]; done");
 
         double begun = Now;
         Undo resume = await site.Bucket.HangAsync();
