@@ -61,16 +61,32 @@ public sealed class FailoverTests
         SkipUnlessSoaking();
         await using var site = await CreateAsync();
         await site.FormClusterAsync();
-        await Task.WhenAll(site.Members.Select(number => site[number].ShellAsync("""
-            set -e -o pipefail
-            systemctl enable --now docker
-            /tests/Coreutil.FunctionalTests/Documents/pack-image miniflux | docker import -c 'CMD ["miniflux"]' - miniflux/miniflux:2.2.0
-            """)));
+        await ServeImageAsync(site);
         await site.DeployAsync();
         await site.FollowAsync("Use a container instead");
-        await site.First.TypeAsync("docker ps | grep miniflux/miniflux");
+        await site.First.TypeAsync("docker ps | grep feeds-web");
         await DatabaseCheckTests.StopPostmasterAsync(site);
         await site.AssertNoRowIsLostAsync();
+    }
+
+    /// <summary>The host outside stands in for Docker Hub.</summary>
+    private static async Task ServeImageAsync(FailoverSite site)
+    {
+        await site.Outside.TypeAsync("""
+            printf '%s\n' 'version: 0.1' 'http: { addr: ":5000" }' \
+              'storage: { filesystem: { rootdirectory: /var/lib/docker-registry } }' >/etc/docker/registry/config.yml
+            systemctl restart docker-registry
+            """);
+        await Task.WhenAll(site.Members.Select(number => site[number].TypeAsync("""
+            echo '{ "insecure-registries": ["10.0.0.8:5000"], "registry-mirrors": ["http://10.0.0.8:5000"] }' >/etc/docker/daemon.json
+            systemctl enable --now docker
+            """)));
+        await site.First.TypeAsync("""
+            image=10.0.0.8:5000/miniflux/miniflux:2.2.0
+            /tests/Coreutil.FunctionalTests/Documents/pack-image miniflux | docker import -c 'CMD ["miniflux"]' - $image
+            docker push $image
+            docker rmi $image
+            """);
     }
 
     /// <summary>Two cells of <see cref="MatrixTests"/>. Only that test judges the times, because other tests run beside this one.</summary>
