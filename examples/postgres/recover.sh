@@ -7,7 +7,7 @@ recipe=$(dirname "$0")
 
 fail() { echo "recover.sh: $*" >&2; exit 1; }
 
-[ $# -ge 3 ] || fail "name the source, the new application and the time, as in: recover.sh pg rescue 2026-12-24T10:00:00Z"
+[ $# -ge 3 ] || fail "name the source, the new application and the time, as in: $0 pg rescue latest --set DB_PORT=5434 --set API_PORT=8009"
 from=$1 to=$2 time=$3
 shift 3
 moment='^[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)? ?(Z|UTC|[+-][0-9]{2}(:?[0-9]{2})?)$'
