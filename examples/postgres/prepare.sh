@@ -33,6 +33,10 @@ trap 'rm -r "$work"' EXIT
 install -m 755 "$(dirname "$0")/scripts/prepare-member" "$work"
 
 members=$(run_on MembersOnly=true list) || fail "cannot list the members: $members"
+absent=$(awk '$1 == "member" && $4 != "up" { print $3 " is " $4; exit }' <<<"$members")
+if [ -n "$absent" ] && ! grep -qx prepared <<<"$members"; then
+  fail "$absent, and the first preparation needs each member: bring it back or undrain it, and repeat this command"
+fi
 while read -r _ id name state; do
   if [ "$state" = up ]; then
     run_on "MachineID=$id" protect | sed "s/^/$name: /"

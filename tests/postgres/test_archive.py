@@ -124,6 +124,13 @@ class ArchiverTest(InstanceTest):
         self.assertRegex(self.look_again(), "^Failed: the last backup")
         self.start.assert_called_once()
 
+    def test_a_backup_that_never_ends_is_a_failure(self):
+        self.backups.clear()
+        self.start.return_value.poll.return_value = None
+        self.assertRegex(self.look(), "^Begun")
+        with mock.patch("archiver.time.monotonic", return_value=time.monotonic() + DAY + 1):
+            self.assertRegex(self.look_again(), "^Failed: a backup has not ended")
+
     def test_a_bucket_that_is_away_is_a_failure(self):
         self.tool.list_archives = mock.Mock(side_effect=PgBackRestError("timeout"))
         self.assertEqual("Failed: timeout", self.look())

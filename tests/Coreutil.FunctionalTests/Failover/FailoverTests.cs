@@ -112,10 +112,14 @@ public sealed class FailoverTests
             etcdctl set /greeting hello
             coreutil setup --enable-v3
             fleetctl drain n3
-            examples/postgres/prepare.sh pg 2>&1 | grep 'WARNING: n3 is drained'
-            fleetctl undrain n3
+            """);
+        await site.First.FailsAsync("examples/postgres/prepare.sh pg", "n3 is drained, and the first preparation needs each member");
+        await site.First.TypeAsync("""
+            fleetctl undrain n3; examples/postgres/prepare.sh pg
+            fleetctl drain n3; examples/postgres/prepare.sh pg 2>&1 | grep 'WARNING: n3 is drained'; fleetctl undrain n3
             echo -n first | fleetctl secret set pg-password
             """);
+        await site[3].TypeAsync("sed -i /PROTECTED_KEYS/d /etc/default/etcd; coreutil setup --rolling");
         await site.First.FailsAsync($"{Deploy} --app pg", "run prepare.sh");
         await site.First.TypeAsync("fleetctl destroy --app pg; fleetctl secret rm pg-password");
     }

@@ -62,6 +62,7 @@ class Archiver:
         self._next_check = 0.0
         self._pushed_timeline = 1
         self._backup: subprocess.Popen[bytes] | None = None
+        self._backup_begun = 0.0
         self._backup_log = instance.runtime / "backup.log"
         self._backup_error: str | None = None
         self._backup_pause = BACKUP_RETRY_SECONDS[0]
@@ -125,6 +126,8 @@ class Archiver:
         self._start_backup(choose_backup(backups, has_gap, configured, time.time()))
         if self._backup_error is not None:
             return f"Failed: the last backup has failed: {self._backup_error}"
+        if self._backup is not None and time.monotonic() - self._backup_begun > BACKUP_SECONDS:
+            return "Failed: a backup has not ended within a day: see the logs of the primary, and restart it to begin again."
         if has_gap:
             return f"Failed: the log after the backup of {format_time(backups[-1].ended)} has a gap, so a new backup is being made."
         if not backups:
@@ -181,6 +184,7 @@ class Archiver:
             with self._backup_log.open("w") as output:
                 command = self._pgbackrest.command_line("backup", f"--type={kind}", *self._database_options())
                 self._backup = subprocess.Popen(command, stdout=output, stderr=output)
+            self._backup_begun = time.monotonic()
 
     def _collect_backup(self) -> None:
         """The pause after a failure grows, because each attempt can cost a copy of the whole database."""
