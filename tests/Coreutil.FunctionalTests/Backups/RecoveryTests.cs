@@ -28,7 +28,8 @@ public sealed class RecoveryTests
             """);
 
         await host.FailsAsync("fleetctl start db", "state:db, which has vanished");
-        await host.TypeAsync("[ ! -e /var/lib/db ]; fleetctl data use --empty db; [ -s /var/lib/db/log ]");
+        await host.TypeAsync("[ ! -e /var/lib/db ]; fleetctl data use --empty db; [ -d /var/lib/db ]");
+        await host.UntilAsync("[ -s /var/lib/db/log ]");
     }
 
     [Fact]
