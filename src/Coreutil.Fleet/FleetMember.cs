@@ -113,6 +113,7 @@ internal sealed class FleetMember
     private readonly RebootOrders? _reboots;
     private readonly DataKeeper? _dataKeeper;
     private readonly PreviewData? _previews;
+    private readonly PreviewCaches? _previewCaches;
     private readonly EngineCare? _engineCare;
     private readonly EngineLoop _engine;
     private readonly TaskCompletionSource _registered = Waiting.NewSignal();
@@ -213,6 +214,11 @@ internal sealed class FleetMember
         var runs = new UnitRuns(Registry, ground.Manager, Units, open, worker, _id, _time, _log);
         _dataKeeper = worker is null ? null : CreateDataKeeper(worker, hasProcesses: ground.Engine is not null);
         _previews = ground.Engine is null ? null : CreatePreviewData(ground.Engine, ground.Keys, paths);
+        _previewCaches = _previews is null ? null : new(cache, Images?.Uses, ground.Keys, paths, _time)
+        {
+            ReadOrders = () => _previews.Orders,
+            IsLoaded = (name, hash) => Units.Current.GetValueOrDefault(name)?.Hash == hash,
+        };
         var files = new UnitFiles(Registry, Units, supplies, new(Units, _id), open, _time)
         {
             Data = _dataKeeper,
@@ -318,7 +324,7 @@ internal sealed class FleetMember
         _checks.RunAsync(cancel),
         .. Proxies?.Run(cancel) ?? [],
         .. new[] { _filter?.RunAsync(cancel), _probes?.RunAsync(cancel), _memory?.RunAsync(cancel) }.OfType<Task>(),
-        .. _previews is null ? [] : (Task[])[_previews.RunAsync(cancel)],
+        .. new[] { _previews?.RunAsync(cancel), _previewCaches?.RunAsync(cancel) }.OfType<Task>(),
         .. _reboots is null ? [] : (Task[])[_reboots.RunAsync(Presence.OnChanged, cancel)],
         .. _engineCare is null ? [] : (Task[])[_engineCare.RunAsync(cancel)],
         RunRegisteredAsync(Agent.RunAsync, cancel),
@@ -349,6 +355,7 @@ internal sealed class FleetMember
         WatchedPart.Chore(Agent.FenceProgress, "stops units after a cut-off") with { WorksWithoutStore = true },
         WatchedPart.Chore(_engineCare?.Progress, "removes unused images"),
         WatchedPart.Chore(_previews?.Progress, "deletes the data of previews"),
+        WatchedPart.Chore(_previewCaches?.Progress, "frees the images of previews"),
     ];
 
     /// <summary>Leaves the cluster. Called after the active parts have ended.</summary>
@@ -429,7 +436,12 @@ internal sealed class FleetMember
             IsStoppedByUser = IsStoppedByUser,
             IsShared = copy => ListPlaces().Any(other => other.Unit != copy.Unit && other.Uses(DataPlace.Parse(copy.Data))),
         };
-        return new(worker, new(DataDirectory), ListLoaded, _time) { Guard = guard, Found = new(worker, DataDirectory) };
+        return new(worker, new(DataDirectory), ListLoaded, _time)
+        {
+            Guard = guard,
+            Found = new(worker, DataDirectory),
+            ClaimForPreviewAsync = (task, cancel) => _previews?.ClaimRestoredAsync(task, cancel) ?? Task.CompletedTask,
+        };
 
         // The service of a timer is never wanted as launched, and its ends are no stops.
         bool IsStoppedByUser(string name) => Watch.Orders is Orders.Assigned(var orders)

@@ -159,13 +159,18 @@ public sealed class FleetServer : IAsyncDisposable
             WatchedPart.Loop(_events.Progress, "records events"),
             WatchedPart.Loop(_hosts.Progress, "records the hosts"),
             WatchedPart.Loop(_changes.Progress, "records who changed what"));
+        var dataFiles = new DataFilesHandler(registry, new(engine.Find), _forwarder, _id, time);
         if (!config.DisableEngine)
         {
             var clocks = new ClockSurvey(_id, _forwarder.ReadDateAsync, time);
             var alertLoop = new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log) { Clocks = clocks };
             AddLoop(alertLoop.RunAsync, WatchedPart.Loop(alertLoop.Progress, "sends alerts"));
             var deadlines = new PreviewDeadlines(registry, keys, paths, Path.Combine(config.StateDirectory, "deadlines"), time);
-            var previews = new PreviewLoop(registry, deadlines, IsLeader, _changes.Add, time) { HasWrongClock = () => clocks.IsOwnWrong };
+            var previews = new PreviewLoop(registry, deadlines, IsLeader, _changes.Add, time)
+            {
+                HasWrongClock = () => clocks.IsOwnWrong,
+                HasFilesAsync = dataFiles.HasFilesAsync,
+            };
             AddLoop(previews.RunAsync, WatchedPart.Loop(previews.Progress, "ends previews"));
         }
 
@@ -181,7 +186,7 @@ public sealed class FleetServer : IAsyncDisposable
                 ReadDisks = () => vitals.Disks,
                 Traffic = _member.Proxies!.Traffic,
             },
-            new(registry, new(engine.Find), _forwarder, _id, time),
+            dataFiles,
             new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
             Metrics,
             _changes,

@@ -28,7 +28,7 @@ public static class FleetctlApplet
         $ fleetctl setup --release out/release root@n1 --worker n4
         $ docker compose config --format json | fleetctl import --build units
         $ fleetctl deploy --app shop --dry-run --diff shop
-        $ fleetctl deploy --app pr-42 --expire 72h --set HOST=pr-42.example.com shop
+        $ fleetctl deploy --app shop-pr-42 --expire 72h --isolated shop
         $ fleetctl logs --app shop --since 12:00 --until 12:05 web
         $ fleetctl secret set shop-key key.txt
         $ fleetctl rollback --app shop
@@ -44,6 +44,7 @@ public static class FleetctlApplet
         Name = "fleetctl",
         Summary = "submit, start and watch units over a cluster",
         ManSection = 1,
+        KeepsUmask = true,
         CreateCommand = context => CreateCommand(new(context)),
         Style = new FleetctlStyle("fleetctl", FleetVersion.Current) { Outline = new(Outline) },
         IsInstalled = true,

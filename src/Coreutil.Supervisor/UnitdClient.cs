@@ -51,7 +51,9 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
                 "--unit-path", string.Join(':', options.UnitPath),
             ],
             log));
-        for (int attempt = 0; attempt < 1000; attempt++)
+
+        // After a boot, a slow disk and many units can delay the first answer for long.
+        for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < TimeSpan.FromMinutes(1);)
         {
             if (await client.AnswersAsync(cancel))
             {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Linux;
 
 namespace Coreutil;
 
@@ -18,7 +19,7 @@ internal static class Multicall
         string name = Path.GetFileName(commandLine[0]).TrimStart('-');
         if (Find(applets, name) is { } byName)
         {
-            return await byName.InvokeAsync(context, arguments, cancel);
+            return await InvokeAsync(byName, context, arguments, cancel);
         }
 
         switch (arguments)
@@ -51,9 +52,19 @@ internal static class Multicall
                     : await RefuseAsync(context, topic);
             default:
                 return Find(applets, arguments[0]) is { } chosen
-                    ? await chosen.InvokeAsync(context, arguments[1..], cancel)
+                    ? await InvokeAsync(chosen, context, arguments[1..], cancel)
                     : await RefuseAsync(context, arguments[0]);
         }
+    }
+
+    private static Task<int> InvokeAsync(Applet applet, AppletContext context, string[] arguments, CancellationToken cancel)
+    {
+        if (!applet.KeepsUmask)
+        {
+            Umask.ForbidWritesOfOthers();
+        }
+
+        return applet.InvokeAsync(context, arguments, cancel);
     }
 
     private static Applet? Find(ImmutableArray<Applet> applets, string name) => applets.FirstOrDefault(applet => applet.Name == name);

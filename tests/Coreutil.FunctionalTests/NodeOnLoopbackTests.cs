@@ -43,6 +43,24 @@ public sealed class NodeOnLoopbackTests : IDisposable
         Assert.Equal(0, await node.EndAsync("TERM"));
     }
 
+    [Fact]
+    public async Task No_umask_lets_all_users_write_to_a_socket_or_the_state_and_the_group_keeps_its_rights()
+    {
+        string[] options = ["--data-dir", _directory["node"], "--address", "127.0.0.1", "--port", $"{FreePorts.NextRow(4)}"];
+        await using var node = await Daemon.StartAsync(
+            "/bin/sh",
+            ["-c", "umask 0; exec \"$@\"", "sh", Published.Binary, "node", .. options],
+            () => Task.FromResult(File.Exists(_directory["node/fleet.sock"])));
+
+        string find = $"find '{_directory["node"]}' -ignore_readdir_race ! -type l";
+        string open = await Published.ShellAsync($"{find} -perm -o+w");
+        string shared = await Published.ShellAsync($"{find} -perm -g+w");
+
+        Assert.Equal("", open);
+        Assert.NotEqual("", shared);
+        Assert.Equal(0, await node.EndAsync("TERM"));
+    }
+
     private Task UntilRenderedAsync(Daemon node, string text) => node.UntilAsync(
         () => Task.FromResult(File.Exists(_directory["state"]) && File.ReadAllText(_directory["state"]) == text),
         TimeSpan.FromMinutes(1),

@@ -106,6 +106,11 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
     /// <summary>Nobody can save or move the data of a silent machine.</summary>
     private static string Advise(DataLoss loss, ListedMachine machine, ClusterFacts facts)
     {
+        if (loss.Preview is { } app)
+        {
+            return $"end that preview with {Hint.Of("destroy --app", app)}, or give its data up with --force";
+        }
+
         if (facts.Registry.Machines.ContainsKey(machine.Id))
         {
             return "choose another copy with 'fleetctl data use', or save the data and add --force; --with-data moves a unit with Backup=";

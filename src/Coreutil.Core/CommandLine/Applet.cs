@@ -25,6 +25,12 @@ public sealed record Applet
     /// <summary>True if standard error has only messages, which a terminal gets wrapped. Log lines and commands to copy must stay whole.</summary>
     public bool WrapsMessages { get; init; }
 
+    /// <summary>
+    /// True if the applet writes its user's own files, or runs its user's commands. Any other one lets no further users write to what it
+    /// creates, whatever the umask is, because the right to write to a socket or a state directory is that of the daemon's user.
+    /// </summary>
+    public bool KeepsUmask { get; init; }
+
     /// <summary>True if only other applets start this one. It is then in no list.</summary>
     public bool IsHidden { get; init; }
 

@@ -26,6 +26,9 @@ public sealed class DataKeeper(
 
     public required FoundFiles Found { get; init; }
 
+    /// <summary>Called before each step of a restore for a preview, so that its end deletes the restored files.</summary>
+    public Func<DataTask, CancellationToken, Task> ClaimForPreviewAsync { get; init; } = (_, _) => Task.CompletedTask;
+
     /// <summary>The answers by their names, and the reasons of the units that are barred.</summary>
     public Dictionary<string, SupplyNote> ListNotes()
     {
@@ -179,6 +182,11 @@ public sealed class DataKeeper(
         if ((deletes || task.Action is DataAction.FinalBackup or DataAction.Install) && writers is [var writer, ..])
         {
             return new($"{writer} is still loaded, and can write the data: unload it, and run the command again");
+        }
+
+        if (task is { Preview: not null, Action: DataAction.Check or DataAction.Download or DataAction.Install })
+        {
+            await ClaimForPreviewAsync(task, cancel);
         }
 
         switch (task.Action)

@@ -123,6 +123,18 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         }
     }
 
+    /// <summary>Removes the trees and downloads of the released files, unless the kept ones or a unit of this machine need them.</summary>
+    public void Release(IEnumerable<ImmutableArray<FetchItem>> released, IEnumerable<ImmutableArray<FetchItem>> kept)
+    {
+        foreach (var entry in released.SelectMany(EntriesOf).Except(kept.SelectMany(EntriesOf)))
+        {
+            Remove(entry, mayBeHeld: false);
+        }
+
+        IEnumerable<CacheEntry> EntriesOf(ImmutableArray<FetchItem> items) =>
+            items.IsEmpty ? [] : [CacheEntry.TreeOf(_directory, items), .. items.Select(DownloadOf)];
+    }
+
     private static string SourceOf(FetchItem item) => $"{item.Url.OriginalString} {item.Login}";
 
     private bool TryUse(CacheEntry entry)

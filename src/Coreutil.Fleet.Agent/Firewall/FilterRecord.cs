@@ -18,6 +18,9 @@ internal sealed record FilterRecord(string Key, PrivatePorts Setting, string[] M
     /// <summary>fleetd only writes this file. The host's own rules may include it.</summary>
     private const string ScriptName = "private-ports.nft";
 
+    /// <summary>The texts of those units, because the container of one may outlive it and this fleetd. Null before 0.7.0.</summary>
+    public Dictionary<string, string>? Units { get; init; }
+
     public static bool IsIn(string directory) => File.Exists(Path.Combine(directory, RecordName));
 
     public static FilterRecord? Read(string directory) =>
@@ -40,7 +43,7 @@ internal sealed record FilterRecord(string Key, PrivatePorts Setting, string[] M
 
         var setting = roster.PrivatePorts ?? (last?.Key == own.Fingerprint ? last.Setting : PrivatePorts.Off);
         var machines = roster.Hosts.Values.Where(host => !host.IsRemoved).Select(host => host.Address);
-        return setting.IsOn ? new(own.Fingerprint, setting, [.. machines], last?.Seen ?? []) : null;
+        return setting.IsOn ? new(own.Fingerprint, setting, [.. machines], last?.Seen ?? []) { Units = last?.Units } : null;
     }
 
     public void Write(string directory, string script)

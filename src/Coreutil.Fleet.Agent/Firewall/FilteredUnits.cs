@@ -37,6 +37,16 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
         }
     }
 
+    /// <summary>Takes the units of an earlier fleetd. They count until their containers have ended.</summary>
+    public void Remember(Dictionary<string, string> texts)
+    {
+        var units = texts.Select(one => KeyValuePair.Create(one.Key, local.Recognise(one.Key, one.Value)));
+        lock (_lock)
+        {
+            _unloaded = _unloaded.SetItems(units.Where(unit => HasOwnCommands(unit.Value)));
+        }
+    }
+
     /// <summary>The agent of a new fleetd names no units while the store does not answer, so the unit manager is asked for them.</summary>
     public async Task<ImmutableSortedDictionary<string, LocalUnit>> ReadAsync(CancellationToken cancel)
     {

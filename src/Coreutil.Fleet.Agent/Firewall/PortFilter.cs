@@ -35,7 +35,7 @@ public sealed partial class PortFilter(
     private bool _hasPassedTrial;
     private long? _failingSince;
     private volatile string? _slowFailure;
-    private string? _savedScript;
+    private string? _saved;
     private (object Units, UnitPort[] Ports, int[] Public)? _ports;
 
     public PortFilterState State { get; private set; } = new(nft.FindObstacle());
@@ -150,13 +150,19 @@ public sealed partial class PortFilter(
 
     private async Task ApplyAsync(FilterRecord record, CancellationToken cancel)
     {
+        if (_ports is null)
+        {
+            filtered.Remember(record.Units ?? []);
+        }
+
         var units = await filtered.ReadAsync(cancel);
         if (_ports is null || !ReferenceEquals(_ports.Value.Units, units))
         {
             _ports = (units, [.. units.SelectMany(unit => PortsOf(unit.Key, unit.Value))], FindPublicPorts(units));
         }
 
-        _record = record = record with { Seen = filtered.See(units, record.Seen) };
+        var seen = filtered.See(units, record.Seen);
+        _record = record = record with { Seen = seen, Units = seen.Keys.ToDictionary(name => name, name => units[name].Text ?? "") };
         var table = new FilterTable(TableOf(roster.Own))
         {
             Sources = [.. record.Machines.Select(PrivatePorts.ParseNetwork).OfType<IPNetwork>(), .. record.Setting.Networks],
@@ -187,22 +193,23 @@ public sealed partial class PortFilter(
     private void Save(FilterRecord record, string script)
     {
         const string Failed = "";
+        string content = script + string.Concat(record.Units?.Select(unit => unit.Key + unit.Value) ?? []);
         try
         {
-            if (_savedScript != script)
+            if (_saved != content)
             {
                 record.Write(config.StateDirectory, script);
-                _savedScript = script;
+                _saved = content;
             }
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
-            if (_savedScript is not Failed)
+            if (_saved is not Failed)
             {
                 LogUnsaved(log, failure.Message);
             }
 
-            _savedScript = Failed;
+            _saved = Failed;
         }
     }
 
@@ -212,7 +219,7 @@ public sealed partial class PortFilter(
         {
             await _kernel.RemoveAsync(cancel);
             FilterRecord.Delete(config.StateDirectory);
-            (_mayHaveTable, _savedScript) = (false, null);
+            (_mayHaveTable, _saved) = (false, null);
         }
     }
 

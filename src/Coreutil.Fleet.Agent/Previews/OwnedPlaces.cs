@@ -39,6 +39,18 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
         return $"{PlaceIdentity.Of(paths[0])}+{newParents}";
     }
 
+    /// <summary>Returns an identity that also fits the download of a restore. A volume keeps its label through that.</summary>
+    public string AddDownload(DataPlace place, string identity)
+    {
+        if (place.Kind == DataKind.Volume || identity.Split('+') is not [var births, var newParents])
+        {
+            return identity;
+        }
+
+        var downloads = PathsOf(place).Select(path => PlaceIdentity.Of(Installing.StagedOf(path))?.ToString()).OfType<string>();
+        return $"{string.Join(',', births.Split(',').Union(downloads))}+{newParents}";
+    }
+
     /// <summary>Returns false if the place is gone or is another one, or if a foreign container has it.</summary>
     /// <exception cref="IOException">It cannot be deleted at present.</exception>
     public async Task<bool> DeleteAsync(DataPlace place, string identity, CancellationToken cancel)
@@ -51,12 +63,13 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
         var tools = new FileTools(time, cancel);
         string[] paths = PathsOf(place);
         string? path = Array.Find(paths, IsDirectory);
-        if (path is null || identity.Split('+') is not [var birth, var newParents] || PlaceIdentity.Of(path)?.Matches(birth) != true)
+        if (path is null || identity.Split('+') is not [var births, var newParents] || !IsOwn(path, births))
         {
             return false;
         }
 
         RefuseMounts(await tools.ResolveAsync(path));
+        await DeleteBesideAsync(path, births, tools);
         bool isLinked = Path.Exists(paths[0]) && File.ResolveLinkTarget(paths[0], returnFinalTarget: false)?.FullName == path;
         await tools.RemoveAsync(isLinked ? paths : [path]);
         var parents = paths.SelectMany(one => ParentsOf(one).Take(int.Parse(newParents, CultureInfo.InvariantCulture)));
@@ -67,6 +80,26 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
 
         return true;
     }
+
+    /// <summary>Deletes what restores have left beside the directory. Files that one has set aside stay, unless they were ours.</summary>
+    private static async Task DeleteBesideAsync(string path, string births, FileTools tools)
+    {
+        string side = FileTools.SideOf(path);
+        if (!IsDirectory(side))
+        {
+            return;
+        }
+
+        RefuseMounts(await tools.ResolveAsync(side));
+        var own = FileTools.ListAside(path).Where(aside => IsDirectory(aside) && IsOwn(aside, births)).Select(one => Path.GetFileName(one));
+        await tools.RemoveBesideAsync(path, [.. own, DataWork.Scratch, DataWork.Staged, DataWork.StagedList]);
+        if (!Directory.EnumerateFileSystemEntries(side).Any())
+        {
+            Directory.Delete(side);
+        }
+    }
+
+    private static bool IsOwn(string path, string births) => PlaceIdentity.Of(path) is { } found && births.Split(',').Any(found.Matches);
 
     private static bool IsDirectory(string path) => new DirectoryInfo(path) is { Exists: true, LinkTarget: null };
 

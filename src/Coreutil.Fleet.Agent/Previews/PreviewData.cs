@@ -3,6 +3,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -100,6 +101,28 @@ public sealed partial class PreviewData(
         // A claim takes its lock first and then looks for users, so one of the two sides always sees the other.
         ImmutableInterlocked.Update(ref _admitted, admitted => admitted.Add(unit));
         return !_locks.IsAnyHeld(unit.Used) && FindRivals(unit).Length == 0;
+    }
+
+    /// <summary>
+    /// A restore creates the data that is missing, and replaces each directory by its download. The claim names that download before
+    /// the rename, so no crash leaves restored files without a claim.
+    /// </summary>
+    public async Task ClaimRestoredAsync(DataTask task, CancellationToken cancel)
+    {
+        foreach (var place in task.Data.Select(DataPlace.Parse).Where(place => place.Kind is DataKind.StateDirectory or DataKind.Volume))
+        {
+            await _locks.RunAsync(place, () => ClaimWithDownloadAsync(place), cancel);
+        }
+
+        async Task ClaimWithDownloadAsync(DataPlace place)
+        {
+            await ClaimAsync(task.Unit, place, task.Preview!, cancel);
+            if (Array.Find(_claims, one => one.Place == place && one.Preview == task.Preview) is { } claim)
+            {
+                var wider = claim with { Identity = places.AddDownload(place, claim.Identity) };
+                Save(claims => Array.ConvertAll(claims, one => one == claim ? wider : one));
+            }
+        }
     }
 
     public LoopProgress Progress { get; } = new();

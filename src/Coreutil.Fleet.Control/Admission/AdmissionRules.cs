@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Admission.DataRules;
+using Coreutil.Fleet.Admission.Guests;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Admission.Rules;
 using Coreutil.Fleet.Messages;
@@ -8,9 +9,6 @@ namespace Coreutil.Fleet.Admission;
 /// <summary>Judges the state that a command would produce. Each command that creates, changes or removes units asks here.</summary>
 public static class AdmissionRules
 {
-    /// <summary>The instances of a large service all have the same fault.</summary>
-    private const int MostWarningsOfRule = 10;
-
     // The first refusal is reported, so a rule that knows a cause comes before those that see its effects.
     private static readonly (IAdmissionRule Rule, string Code)[] _rules =
     [
@@ -33,6 +31,7 @@ public static class AdmissionRules
         (new ProtectedPrefixRule(), ErrorCode.PasswordLost),
         (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),
+        (new GuestRule(), ErrorCode.SharedWithPreview),
         (new ContainerNameRule(), ErrorCode.AddressInUse),
         (new SurgeRule(), ErrorCode.AddressInUse),
         (new SharedDataRule(), ErrorCode.DataInUse),
@@ -70,7 +69,7 @@ public static class AdmissionRules
                 tolerated.Add(violation.Text);
             }
 
-            warnings.AddRange(tolerated.Distinct().Take(MostWarningsOfRule));
+            warnings.AddRange(tolerated.Distinct().Take(rule.MostWarnings));
         }
 
         return new() { Warnings = [.. warnings.Distinct()] };

@@ -16,6 +16,9 @@ public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailabl
     /// <summary>The revision of the fleetd that answers. Null before 0.5.0.</summary>
     public int? Revision { get; init; }
 
+    /// <summary>True if the fleetd knows <see cref="DeployRequest.IsIsolated"/>. Null before 0.7.0.</summary>
+    public bool? IsolatesPreviews { get; init; }
+
     public static Availability Of(RegistrySnapshot snapshot)
     {
         var all = new StopRule(ClusterState.Of(snapshot)).AllUnavailable;
@@ -27,6 +30,7 @@ public sealed record Availability(ImmutableArray<UnavailableInstance> Unavailabl
         {
             HasOperations = OperationRules.HasOperations(snapshot),
             Revision = MachineState.CurrentRevision,
+            IsolatesPreviews = true,
         };
     }
 }

@@ -29,6 +29,9 @@ internal sealed record Change<T>(Intent Intent, Func<CancellationToken, Task<T>>
 internal sealed class ChangeGate(
     IRegistry registry, Func<CancellationToken, Task<RegistrySnapshot>> read, TimeProvider time, Requester requester)
 {
+    /// <summary>A command without rivals needs two rounds, however long each one takes.</summary>
+    private const int FewestRounds = 5;
+
     private static readonly TimeSpan _ttl = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan _renewal = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
@@ -38,6 +41,9 @@ internal sealed class ChangeGate(
     // The ticket to remove at the end, as it was last written.
     private Ticket? _own;
     private long _writtenAt;
+
+    // What the command has wanted on the last snapshot.
+    private Intent? _intent;
 
     public Task<T> PassAsync<T>(Func<RegistrySnapshot, Change<T>> prepare, CancellationToken cancel) =>
         PassAsync(snapshot => Task.FromResult(prepare(snapshot)), cancel);
@@ -49,7 +55,12 @@ internal sealed class ChangeGate(
         try
         {
             var change = await EnterAsync(prepare, cancel);
-            return await (_own is null ? change.CarryOutAsync(cancel) : HoldAsync(change, _own, cancel));
+            return await HoldAsync(change.CarryOutAsync, cancel);
+        }
+        catch (FleetApiException busy) when (busy.IsBusy && _intent is { Needs.IsEmpty: false })
+        {
+            await QueueAsync(_intent, cancel);
+            throw;
         }
         finally
         {
@@ -60,26 +71,33 @@ internal sealed class ChangeGate(
     private async Task<Change<T>> EnterAsync<T>(Func<RegistrySnapshot, Task<Change<T>>> prepare, CancellationToken cancel)
     {
         // This outlasts the ticket of a command that has crashed.
-        for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < 2 * _ttl;)
+        long begun = time.GetTimestamp();
+        for (int round = 0; round < FewestRounds || time.GetElapsedTime(begun) < 2 * _ttl; round++)
         {
             var snapshot = await read(cancel);
             _own ??= snapshot.Tickets.GetValueOrDefault(_id) is { } queued ? queued with { Attempt = null } : null;
-            var change = await prepare(snapshot);
-            if (change.Intent.Needs.IsEmpty || await TryEnterAsync(change.Intent, snapshot, cancel))
+            await new CommandQueue(registry, read, time, requester).ThrowIfCancelledAsync(snapshot, cancel);
+            var (change, blocker) = await HoldAsync(_ => JudgeAsync(snapshot), cancel);
+            if (change.Intent.Needs.IsEmpty || await TryEnterAsync(change.Intent, blocker, snapshot, cancel))
             {
                 return change;
             }
         }
 
         throw new FleetApiException("other commands or a slow etcd have held this one up: run it again") { Code = ErrorCode.Busy };
+
+        async Task<(Change<T>, Blocker?)> JudgeAsync(RegistrySnapshot snapshot)
+        {
+            var change = await prepare(snapshot);
+            _intent = change.Intent;
+            return (change, _intent.Needs.IsEmpty ? null : Conflicts.FindBlocker(_intent, ClusterState.Of(snapshot), _id));
+        }
     }
 
-    private async Task<bool> TryEnterAsync(Intent intent, RegistrySnapshot snapshot, CancellationToken cancel)
+    private async Task<bool> TryEnterAsync(Intent intent, Blocker? blocker, RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        var blocker = Conflicts.FindBlocker(intent, ClusterState.Of(snapshot), _id);
         if (blocker is not null && blocker.Ticket?.Attempt is null)
         {
-            await QueueAsync(intent, cancel);
             throw FleetApiException.Busy(blocker);
         }
 
@@ -114,36 +132,69 @@ internal sealed class ChangeGate(
 
     private async Task WriteAsync(Intent intent, string? attempt, CancellationToken cancel)
     {
-        _own = new(intent.Title, intent.Needs, requester.Name, attempt, _own?.Place ?? 0);
+        _own = new(intent.Title, intent.Needs, requester.Name, attempt, _own?.Place ?? 0)
+        {
+            Target = intent.Target,
+            IsOfPreview = intent.IsOfPreview,
+        };
         _writtenAt = time.GetTimestamp();
         ulong index = await RegistryCall.RunAsync(registry.SetTicketAsync(_id, _own, _ttl, isRenewal: false, cancel));
         _own = _own.Place == 0 ? _own with { Place = index } : _own;
     }
 
-    /// <summary>Renews the ticket while the command writes. If that fails, others may have gone ahead, so the writes end.</summary>
-    private async Task<T> HoldAsync<T>(Change<T> change, Ticket ticket, CancellationToken cancel)
+    /// <summary>
+    /// Renews the ticket while the command is judged or writes. If that fails, others may have gone ahead, so the work ends. The
+    /// renewals begin first, because the work may compute for long before it returns its task.
+    /// </summary>
+    private async Task<T> HoldAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancel)
     {
-        using var held = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var writing = change.CarryOutAsync(held.Token);
-        try
+        if (_own is not { } ticket)
         {
-            while (await Task.WhenAny(writing, Task.Delay(_renewal, time, CancellationToken.None)) != writing)
-            {
-                await RegistryCall.RunAsync(registry.SetTicketAsync(_id, ticket, _ttl, isRenewal: true, cancel));
-            }
-        }
-        catch (FleetApiException lost) when (!writing.IsCompleted)
-        {
-            held.Cancel();
-            string text = $"the command has lost its reservation, and may be incomplete: {lost.Message}";
-            throw new FleetApiException(text, lost) { Code = ErrorCode.RegistryError };
-        }
-        catch (FleetApiException)
-        {
-            // The writes have ended meanwhile, so their result counts.
+            return await work(cancel);
         }
 
-        return await writing;
+        using var held = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var ended = new CancellationTokenSource();
+        var renewing = RenewAsync(ticket, held, ended.Token, cancel);
+        try
+        {
+            return await work(held.Token);
+        }
+        catch (OperationCanceledException) when (held.IsCancellationRequested && !cancel.IsCancellationRequested)
+        {
+            string text = $"the command has lost its reservation, and may be incomplete: {await renewing}";
+            throw new FleetApiException(text) { Code = ErrorCode.RegistryError };
+        }
+        finally
+        {
+            // A late renewal must not overwrite the next value of the ticket.
+            ended.Cancel();
+            await renewing;
+        }
+    }
+
+    /// <summary>Returns why it has cancelled the work, or null if that has ended first.</summary>
+    private async Task<string?> RenewAsync(Ticket ticket, CancellationTokenSource held, CancellationToken ended, CancellationToken cancel)
+    {
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(_renewal, time, ended);
+                long sentAt = time.GetTimestamp();
+                await RegistryCall.RunAsync(registry.SetTicketAsync(_id, ticket, _ttl, isRenewal: true, cancel));
+                _writtenAt = sentAt;
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+        catch (FleetApiException lost)
+        {
+            held.Cancel();
+            return lost.Message;
+        }
     }
 
     private async Task LeaveAsync()

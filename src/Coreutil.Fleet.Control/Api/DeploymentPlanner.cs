@@ -26,12 +26,21 @@ internal sealed class DeploymentPlanner
         ThrowIfRefused(OperationRules.WhyNotNative(snapshot), ErrorCode.TooOld);
         (_request, Secrets, Snapshot) = (request, secrets, snapshot);
         _undone = snapshot.Deployments.GetValueOrDefault(request.Undoes ?? 0);
-        (_scope, _refusal) = secrets.Length == 0 ? ScopeOf(new(given)) : (DeployScope.OfSecrets(secrets, snapshot), null);
+        (_scope, _refusal) = secrets.Length == 0 ? ScopeOf(new(given)) : (DeployScope.OfSecrets(secrets, request.App, snapshot), null);
 
         // Files that make no sense now may do so after the application's present deployment, so they wait for that too.
         string? app = _scope is null ? request.App : _scope.App;
-        string title = secrets is [var first, ..] ? $"a change of the secret {first.Name}" : $"a deployment of {app ?? "files"}";
-        Intent = new(title, Claims.OfDeployment(_scope?.Proposal ?? new(snapshot, []), app, secrets));
+        var preview = PreviewRules.Foresee(request, app, snapshot);
+        var proposal = (_scope?.Proposal ?? new(snapshot, [])) with { Preview = preview, IsIsolated = request.IsIsolated == true };
+        _scope = _scope is null ? null : _scope with { Proposal = proposal };
+        string[] services = [.. proposal.Changed.Select(job => job.Service).Union(proposal.Removed.Select(Instance.ServiceOf))];
+        string title = secrets is [var first, ..] ? $"a change of the secret {first.Name}" : CommandQueue.TitleOfDeployment(app);
+        Intent = new(title, Claims.OfDeployment(proposal, app, secrets))
+        {
+            Deployment = proposal,
+            Target = secrets.Length == 0 ? new(app ?? "") { Units = services } : null,
+            IsOfPreview = preview is not null,
+        };
     }
 
     public Intent Intent { get; }
@@ -59,6 +68,7 @@ internal sealed class DeploymentPlanner
         var overrides = FindOverrides();
         KeptRuns = _undone is null ? [.. AdoptedRuns.Find(Scope, Snapshot)] : [];
         overrides.Remarks.AddRange(KeptRuns.Select(AdoptedRuns.Describe));
+        overrides.Remarks.AddRange(Scope.LaterPreviews.Select(app => $"The preview {app} follows in a deployment of its own."));
         Snapshot = Snapshot with { Jobs = Snapshot.Jobs.SetItems(KeptRuns.ToDictionary(job => job.Name)) };
         var files = Scope.Files.ExceptBy(overrides.Kept, file => file.Key).ToDictionary();
         var plan = AddSteps(PlanWithoutSteps(files, now) with { By = by }, files, overrides);
@@ -134,7 +144,8 @@ internal sealed class DeploymentPlanner
             Commit = _request.Commit,
             Message = _request.Message,
             Removals = Scope.Removals,
-            Reservation = Intent.Needs,
+            IsOfPreview = Intent.IsOfPreview,
+            Reservation = Intent.IsOfPreview ? Claims.KeptByPreview(Intent.Needs, Scope.App!, Snapshot) : Intent.Needs,
         };
     }
 

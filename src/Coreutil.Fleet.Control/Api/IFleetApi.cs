@@ -133,6 +133,8 @@ public interface IFleetApi
 {
     IOperationsApi Operations { get; }
 
+    IQueueApi Queue { get; }
+
     ISecretsApi Secrets { get; }
 
     IDataApi Data { get; }

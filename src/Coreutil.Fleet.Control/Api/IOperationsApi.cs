@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Containers.Images;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Moves;
 using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Inspection;
@@ -45,6 +46,9 @@ public interface IOperationsApi
 
     /// <summary>Begins the removal of a preview. A repeated request tells how far that has come.</summary>
     Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel);
+
+    /// <summary>Returns the launched units that do not work, and will not without a further command. Nothing before 0.7.0.</summary>
+    Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel);
 
     /// <summary>Returns who has changed what, newest first.</summary>
     Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel);
@@ -119,6 +123,12 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
     /// <summary>The <see cref="Preview.Lifetime"/>. Zero makes the application permanent, and null leaves it as it is.</summary>
     public TimeSpan? Expire { get; init; }
 
+    /// <summary>Adds to the <see cref="Preview.Shares"/>.</summary>
+    public string[]? Shares { get; init; }
+
+    /// <summary>Refuses a preview that shares anything else with a permanent application.</summary>
+    public bool? IsIsolated { get; init; }
+
     public string? Commit { get; init; }
 
     public string? Message { get; init; }
@@ -158,6 +168,9 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(Verdict))]
 [JsonSerializable(typeof(AppEntry[]))]
 [JsonSerializable(typeof(PreviewEnd))]
+[JsonSerializable(typeof(Cancellation))]
+[JsonSerializable(typeof(QueuedCommand[]))]
+[JsonSerializable(typeof(Shortfall[]))]
 [JsonSerializable(typeof(ClusterEvent[]))]
 [JsonSerializable(typeof(DeployStatus))]
 [JsonSerializable(typeof(MoveReport))]

@@ -1,16 +1,16 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Api;
 
 /// <summary>
 /// Ends and removes previews while this machine leads. Each pass decides from the registry alone, so another leader continues. The
-/// machines delete the data, and the keeper of the certificates deletes those.
+/// machines delete the data, and the keeper of the certificates deletes those. It also brings previews the new values of secrets.
 /// </summary>
 /// <param name="record">Adds a change to the history.</param>
 public sealed class PreviewLoop(
@@ -25,6 +25,9 @@ public sealed class PreviewLoop(
     private static readonly TimeSpan _removalTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan _longestAbsence = TimeSpan.FromDays(365);
 
+    // The values of secrets that this leader has brought to a preview. The history lacks an attempt that was refused, or had no steps.
+    private readonly HashSet<(string Preview, SecretVersion Secret)> _attempts = [];
+
     private long _checkedAt = time.GetTimestamp();
     private object? _checkedPreviews;
 
@@ -32,6 +35,11 @@ public sealed class PreviewLoop(
 
     /// <summary>True while this machine's clock differs from those of the others.</summary>
     public Func<bool> HasWrongClock { get; init; } = () => false;
+
+    /// <summary>Asks a machine whether a volume or directory has files. Null: it cannot tell.</summary>
+    public Func<string, DataPlace, CancellationToken, Task<bool?>> HasFilesAsync { get; init; } = (_, _, _) => Task.FromResult<bool?>(null);
+
+    private RegistryOperations Operations => new(registry, _ => Task.FromResult(registry.Snapshot), time) { Requester = new("fleet") };
 
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -81,13 +89,46 @@ public sealed class PreviewLoop(
         }
         else if (preview.IsActive && deadlines.Confirms(preview) && !HasWrongClock() && PreviewRules.IsDue(preview, snapshot, now))
         {
-            await new RegistryOperations(registry, _ => Task.FromResult(registry.Snapshot), time).BeginEndAsync(preview, cancel);
+            await Operations.BeginEndAsync(preview, cancel);
             record(new(now, Unit: "", Machine: "", $"destroy --app {preview.App}", By: "expiry"));
         }
         else if (now - preview.Ended is { } age)
         {
             await RemoveAsync(preview, snapshot, age, cancel);
         }
+        else if (snapshot.OpenDeployments.All(deployment => deployment.Plan.App != preview.App))
+        {
+            await DeployNewSecretsAsync(preview, snapshot, cancel);
+        }
+    }
+
+    /// <summary>Each value gets one attempt. After a failure, <c>status</c> names the units that have the old one.</summary>
+    private async Task DeployNewSecretsAsync(Preview preview, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var stale = snapshot.Jobs.Values.Where(job => job.App == preview.App).SelectMany(job => StaleSecrets.Of(job, snapshot));
+        var tried = snapshot.Deployments.Values.Where(one => one.Plan.App == preview.App).SelectMany(one => one.Plan.AllSecrets);
+        SecretVersion[] untried =
+        [
+            .. stale.Select(name => snapshot.CurrentSecret(name)!).Except(tried.Select(change => change.To))
+                .Where(secret => !_attempts.Contains((preview.Id, secret))),
+        ];
+        if (untried.Length == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            await Operations.DeploySecretsAsync(preview, untried, cancel);
+        }
+        catch (FleetApiException refused) when (refused.Code is not (ErrorCode.Busy or ErrorCode.RegistryError))
+        {
+            string text = $"the preview {preview.App} keeps an old secret: {refused.Message}";
+            record(new(time.GetUtcNow(), Unit: "", Machine: "", text, By: "fleet"));
+        }
+
+        _attempts.RemoveWhere(one => !snapshot.Previews.ContainsKey(one.Preview));
+        _attempts.UnionWith(untried.Select(secret => (preview.Id, secret)));
     }
 
     private async Task RemoveAsync(Preview preview, RegistrySnapshot snapshot, TimeSpan age, CancellationToken cancel)
@@ -101,12 +142,11 @@ public sealed class PreviewLoop(
         }
 
         Job[] units = [.. snapshot.Jobs.Values.Where(job => snapshot.FindPreviewOf(job)?.Id == preview.Id)];
-        DataRecord[] records = [.. snapshot.Data.Records.Where(IsOwn)];
         bool isAwaited = hasCertificates || preview.Holders.Any(holder => holder.Value == "" && snapshot.Machines.ContainsKey(holder.Key));
-        bool isRemoved = units.Length + records.Length == 0 && (!isAwaited || age > _removalTimeout);
+        bool isDone = units.Length == 0 && (!isAwaited || age > _removalTimeout);
 
         // The write proves that the snapshot is not from before the removal, after which the name may be another application's.
-        if (!await registry.ChangePreviewAsync(preview, preview with { IsRemoved = isRemoved }, cancel))
+        if (!await registry.ChangePreviewAsync(preview, preview, cancel))
         {
             return;
         }
@@ -116,11 +156,43 @@ public sealed class PreviewLoop(
             await registry.DestroyJobAsync(job.Name, cancel);
         }
 
-        foreach (var data in units.Length == 0 ? records : [])
+        if (isDone && await ForgetDeletedDataAsync(preview, snapshot, cancel))
         {
-            await registry.ChangeDataAsync(new(data.Place, data, Wanted: null), cancel);
+            await registry.ChangePreviewAsync(preview, preview with { IsRemoved = true }, cancel);
+        }
+    }
+
+    /// <summary>A record goes only with its data, so <c>data list</c> has what stays. Returns false if one has changed meanwhile.</summary>
+    private async Task<bool> ForgetDeletedDataAsync(Preview preview, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        bool isComplete = true;
+        foreach (var data in snapshot.Data.Records.Where(one => PreviewRules.Owns(preview, one)))
+        {
+            var keepers = new List<string>();
+            foreach (string machineId in data.Uses.Select(use => use.Machine).Distinct())
+            {
+                if (await StaysAsync(data.Place, machineId))
+                {
+                    keepers.Add(machineId);
+                }
+            }
+
+            var rest = keepers.Count == 0 ? null : data with { Uses = data.Uses.RemoveAll(use => !keepers.Contains(use.Machine)) };
+            isComplete &= rest == data || await registry.ChangeDataAsync(new(data.Place, data, rest), cancel) > 0;
         }
 
-        bool IsOwn(DataRecord data) => data.Uses.All(use => use.App == preview.App) && !preview.EarlierData.Contains(data.Place.Key);
+        return isComplete;
+
+        // No machine deletes a bind mount, and a holder deletes the rest later.
+        async Task<bool> StaysAsync(DataPlace place, string machineId)
+        {
+            bool isBindMount = place.Kind == DataKind.Path;
+            if (preview.Holders.ContainsKey(machineId) && !isBindMount)
+            {
+                return false;
+            }
+
+            return await HasFilesAsync(machineId, place, cancel) ?? isBindMount;
+        }
     }
 }

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Reservations;
 using Coreutil.Units.Files;
@@ -15,25 +16,46 @@ internal static class PreviewRules
 {
     private static readonly TimeSpan _longest = TimeSpan.FromDays(365);
 
+    /// <summary>Returns what is wrong with the options for a preview in any cluster, or null.</summary>
+    public static string? WhyMalformed(DeployRequest request) => request switch
+    {
+        { Expire: not null, App: null } => "--expire needs --app",
+        { Expire: { } lifetime } when lifetime < TimeSpan.Zero || lifetime > _longest => "--expire takes at most 8760h",
+        { Shares: { } names } when names.Any(string.IsNullOrEmpty) => "--share takes names with commas between them",
+        _ => null,
+    };
+
+    /// <summary>Returns the record that admission judges, or null for a permanent application.</summary>
+    /// <exception cref="FleetApiException">The application cannot be a preview, or the options need one.</exception>
+    public static Preview? Foresee(DeployRequest request, string? app, RegistrySnapshot snapshot)
+    {
+        var present = snapshot.FindPreview(app);
+        if ((request.Expire ?? present?.Lifetime) is not { Ticks: not 0 } lifetime)
+        {
+            bool hasOption = request is { Shares: not null } or { IsIsolated: true };
+            ThrowIfRefused(hasOption ? "--share and --isolated are for a preview: add --app and --expire" : null, ErrorCode.Invalid);
+            return null;
+        }
+
+        var preview = present ?? Begin(app!, snapshot);
+        return preview with { Lifetime = lifetime, Shares = request.Shares?.Union(preview.Shares ?? []).ToArray() ?? preview.Shares };
+    }
+
     /// <summary>Returns the record after the deployment, or null for a permanent application.</summary>
-    /// <exception cref="FleetApiException">The deployment is refused, or must wait.</exception>
+    /// <exception cref="FleetApiException">The deployment is refused.</exception>
     public static Preview? Plan(DeployRequest request, DeployScope scope, RegistrySnapshot snapshot, DateTimeOffset now)
     {
-        var present = snapshot.FindPreview(request.App);
-        ThrowIfRefused(request is { Expire: not null, App: null } ? "--expire needs --app" : null, ErrorCode.Invalid);
-        if ((request.Expire ?? present?.Lifetime) is not { Ticks: not 0 } lifetime)
+        if (Foresee(request, request.App, snapshot) is not { } preview)
         {
             return null;
         }
 
-        ThrowIfRefused(lifetime < TimeSpan.Zero || lifetime > _longest ? "--expire takes at most 8760h" : null, ErrorCode.Invalid);
-        var preview = present ?? Begin(request.App!, snapshot);
         ThrowIfRefused(WhyUnfit(scope));
         var hosts = HostsOf(scope.Proposal.Changed).Except(snapshot.Certificates.Keys)
             .Where(host => !snapshot.Secrets.ContainsKey(CertificateRules.SecretOf(host)));
-        DateTimeOffset? deadline = request.Expire is null && preview.Deadline is null ? null : now + lifetime;
-        int renewals = present is null ? 0 : present.Renewals + 1;
-        return preview with { Lifetime = lifetime, Deadline = deadline, Renewals = renewals, Hosts = [.. preview.Hosts.Union(hosts)] };
+        DateTimeOffset? deadline = request.Expire is null && preview.Deadline is null ? null : now + preview.Lifetime;
+        int renewals = snapshot.FindPreview(request.App) is { } present ? present.Renewals + 1 : 0;
+        return preview with { Deadline = deadline, Renewals = renewals, Hosts = [.. preview.Hosts.Union(hosts)] };
     }
 
     /// <summary>Returns what the deployment tells its user about the record.</summary>
@@ -41,19 +63,25 @@ internal static class PreviewRules
     {
         (null, null) => null,
         (_, null) => $"{present.App} is permanent from this deployment on, and keeps its data.",
-        (null, _) => $"{next.App} is a preview until {next.Deadline:u}. Its end deletes the data and certificates that it has created.",
+        (null, _) => $"{next.App} is a preview until {next.Deadline:u}. Its end deletes the data and certificates that it has created."
+            + string.Concat(next.EarlierData.Select(data => $"\n{data} has the files of an earlier application of this name, and stays.")),
         (_, { Deadline: null }) => $"A restore of the cluster has suspended the end of the preview {next.App}: --expire sets a new one.",
         _ => $"The preview {next.App} now ends at {next.Deadline:u}.",
     };
 
     /// <summary>A preview outlasts its deadline while an application that stays connects to it.</summary>
-    public static bool IsDue(Preview preview, RegistrySnapshot snapshot, DateTimeOffset now)
+    public static bool IsDue(Preview preview, RegistrySnapshot snapshot, DateTimeOffset now) => preview.Deadline <= now
+        && !IsNeeded(preview, snapshot.Jobs.Values.Where(job => !(snapshot.FindPreviewOf(job)?.Deadline <= now)), snapshot);
+
+    public static bool IsNeeded(Preview preview, IEnumerable<Job> clients, RegistrySnapshot snapshot)
     {
         var services = snapshot.Jobs.Values.Where(job => job.App == preview.App).Select(job => UnitName.Prefix(job.Name));
-        var staying = snapshot.Jobs.Values.Where(job => !(snapshot.FindPreviewOf(job)?.Deadline <= now));
-        var needed = staying.SelectMany(job => job.Application.Connections).Select(connection => connection.Service);
-        return preview.Deadline <= now && !needed.Intersect(services).Any();
+        return clients.SelectMany(job => job.Application.Connections).Select(connection => connection.Service).Intersect(services).Any();
     }
+
+    /// <summary>True if the record of the data goes with the preview, because no other application has used it.</summary>
+    public static bool Owns(Preview preview, DataRecord data) =>
+        data.Uses.All(use => use.App == preview.App) && !preview.EarlierData.Contains(data.Place.Key);
 
     public static IEnumerable<string> HostsOf(IEnumerable<Job> jobs) =>
         jobs.SelectMany(job => job.Application.Routes.Concat(job.Application.Site.Redirects)).Select(route => route.Host);

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
@@ -119,7 +120,8 @@ public sealed partial class RegistryData
         var state = ClusterState.Of(snapshot);
         var (run, refusal) = new DataPlanner(state, time.GetUtcNow()).Plan(request);
         var needs = run is null ? Claims.OfDataRun(request, [request.Unit], destination: null, state) : Claims.OfDataRun(run, state);
-        return new(new(request.Title, request.IsDryRun ? Reservation.None : needs), async cancel =>
+        Job[] concerned = state.Jobs.TryGetValue(request.Unit, out var job) ? [job] : [];
+        return new(Intent.For(concerned, snapshot, request.Title, request.IsDryRun ? Reservation.None : needs), async cancel =>
         {
             var begun = record with { Run = run ?? throw new FleetApiException(refusal!) };
             bool isStored = request.IsDryRun || run.IsOver || await RegistryCall.RunAsync(registry.ChangeBackupAsync(begun, cancel)) > 0;

@@ -28,9 +28,9 @@ public sealed partial class RegistryOperations
         {
             return await NewGate().PassAsync(snapshot => Prepare(request.ProposalOn(snapshot)), cancel);
         }
-        catch (FleetApiException busy) when (busy.IsBusy)
+        catch (FleetApiException held) when (held.Code is ErrorCode.Busy or ErrorCode.Cancelled)
         {
-            return new(busy.Message) { Code = busy.Code, Blocker = busy.Blocker };
+            return new(held.Message) { Code = held.Code, Blocker = held.Blocker };
         }
 
         Change<Verdict> Prepare(Proposal proposal) => new(Intent.Of(proposal), limit => JudgeAsync(proposal, limit));

@@ -22,26 +22,25 @@ public sealed partial class RegistryOperations
         ThrowIfRefused(hasBoth ? "a deployment changes either files or a secret" : null, ErrorCode.Invalid);
         bool isWordy = request.Message?.Length > DeployPlan.MaxMessage || request.Commit?.Length > DeployPlan.MaxMessage;
         ThrowIfRefused(isWordy ? $"a message or commit may have {DeployPlan.MaxMessage} characters" : null, ErrorCode.Invalid);
+        ThrowIfRefused(PreviewRules.WhyMalformed(request), ErrorCode.Invalid);
         var given = await ReadFilesAsync(request.Files, cancel);
         await ReplicateAsync(request.IsDryRun ? [] : given.Values, cancel);
-        return await PassAsync(request.IsDryRun, Prepare, cancel);
+        bool isOfPreview = false;
+        try
+        {
+            return await PassAsync(request.IsDryRun, Prepare, cancel);
+        }
+        catch (FleetApiException busy) when (busy.Blocker?.Deployment is { } number && !isOfPreview)
+        {
+            await AbortGuestAsync(number, request.App, cancel);
+            throw;
+        }
 
         Change<Deployment> Prepare(RegistrySnapshot snapshot)
         {
-            if (!request.IsDryRun && snapshot.FindPreview(request.App) is { IsActive: false } ending)
-            {
-                throw Busy(EndOf(ending));
-            }
-
             var planner = new DeploymentPlanner(request, given, SecretsOf(request, snapshot), snapshot);
-            return new(planner.Intent, async limit =>
-            {
-                var verdict = request.Secret is null
-                    ? await JudgeAsync(planner.Scope.Proposal, limit)
-                    : await SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, limit);
-                var deployment = await RenewAsync(planner.Plan(verdict, time.GetUtcNow(), Requester.Name), request, planner, limit);
-                return request.IsDryRun ? deployment : await BeginAsync(deployment, planner, limit);
-            });
+            isOfPreview = planner.Intent.IsOfPreview;
+            return new(planner.Intent, limit => CarryOutAsync(request, given, planner, limit));
         }
     }
 
@@ -117,6 +116,43 @@ public sealed partial class RegistryOperations
         await RegistryCall.RunAsync(() => registry.ForgetDeploymentsAsync(AppHistory.FindExpired(deployment, snapshot), cancel));
         deployment = await StoreAsync(deployment, planner.Scope.Files.Values.Distinct(), cancel);
         return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };
+    }
+
+    private async Task<Deployment> CarryOutAsync(
+        DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner, CancellationToken cancel)
+    {
+        var snapshot = planner.Snapshot;
+        if (!request.IsDryRun && snapshot.FindPreview(request.App) is { IsActive: false } ending)
+        {
+            throw Busy(EndOf(ending));
+        }
+
+        var evicted = FindInWayOfDeployment(request, given, planner);
+        if (request.IsDryRun && evicted.Length > 0)
+        {
+            planner = new(request, given, secrets: [], PreviewEvictions.Without(snapshot, [.. evicted.Select(one => one.Preview)]));
+        }
+        else if (!request.IsDryRun && request.App is not null)
+        {
+            await EvictAsync(evicted, request.App, snapshot, cancel);
+        }
+
+        var verdict = request.Secret is null
+            ? await JudgeAsync(planner.Scope.Proposal, cancel)
+            : await SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, cancel);
+        verdict = verdict.And(new() { Warnings = [.. evicted.Select(DescribePlanned)] });
+        var deployment = await RenewAsync(planner.Plan(verdict, time.GetUtcNow(), Requester.Name), request, planner, cancel);
+        if (request.IsDryRun)
+        {
+            return deployment;
+        }
+
+        if (planner.Intent.Target is { } target)
+        {
+            await Queue.OvertakeAsync(target, cancel);
+        }
+
+        return await BeginAsync(deployment, planner, cancel);
     }
 
     /// <summary>Secrets that have changed together go back together.</summary>

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Failover;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -45,6 +46,19 @@ public sealed partial class RegistryOperations
         {
             Warning = quorum.WhyAtRisk([machine.Id]) ?? quorum.DescribeUnplaced([machine.Id]),
         });
+    }
+
+    /// <summary>Returns the cluster as if these units could move, as <c>drain --with-data</c> lets them.</summary>
+    private static RegistrySnapshot WithoutTiesToData(string[] units, RegistrySnapshot snapshot)
+    {
+        var (jobs, data) = (snapshot.Jobs, snapshot.Data);
+        foreach (var job in units.Select(snapshot.Jobs.GetValueOrDefault).OfType<Job>())
+        {
+            jobs = jobs.SetItem(job.Name, job with { Requirements = job.Requirements with { IsSticky = false, IsStrict = false } });
+            data = data.UsedBy(job.Name).ToList().Aggregate(data, (catalog, record) => catalog.With(record.Place, []));
+        }
+
+        return snapshot with { Jobs = jobs, Data = data };
     }
 
     private async Task<string[]?> WarnOfShutdownAsync(string[] ids, bool isDryRun, RegistrySnapshot snapshot, CancellationToken cancel)

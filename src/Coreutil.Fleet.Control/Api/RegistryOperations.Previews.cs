@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Reservations;
@@ -35,12 +36,30 @@ public sealed partial class RegistryOperations
     }
 
     /// <summary>It takes turns with the application's deployments, so no unit is created after the end.</summary>
-    internal Task BeginEndAsync(Preview preview, CancellationToken cancel)
+    internal Task BeginEndAsync(Preview preview, CancellationToken cancel, Eviction? eviction = null)
     {
         var end = EndOf(preview);
-        var ended = preview with { Ended = time.GetUtcNow() };
+        var ended = preview with { Ended = time.GetUtcNow(), Eviction = eviction };
         var change = new Change<bool>(new(end.Title, Reservation.Of([new(end.Resource)])), limit => WriteAsync(preview, ended, limit));
         return NewGate().PassAsync(_ => change, cancel);
+    }
+
+    /// <summary>Gives a preview the values that a permanent application has got without it. That does not renew its deadline.</summary>
+    internal Task DeploySecretsAsync(Preview preview, SecretVersion[] current, CancellationToken cancel)
+    {
+        var request = new DeployRequest(Files: [], DeployPace.Default) { App = preview.App };
+        return NewGate().PassAsync(Prepare, cancel);
+
+        Change<Deployment> Prepare(RegistrySnapshot snapshot)
+        {
+            if (snapshot.FindPreview(preview.App) is not { IsActive: true } || current.Any(one => one != snapshot.CurrentSecret(one.Name)))
+            {
+                throw Busy(new("a change of the preview or its secrets", Claims.Application(preview.App)));
+            }
+
+            var planner = new DeploymentPlanner(request, given: [], current, snapshot);
+            return new(planner.Intent, limit => BeginAsync(planner.Plan(new(), time.GetUtcNow(), Requester.Name), planner, limit));
+        }
     }
 
     private static Blocker EndOf(Preview preview) => new($"the removal of the preview {preview.App}", Claims.Application(preview.App));

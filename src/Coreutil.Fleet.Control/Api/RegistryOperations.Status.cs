@@ -41,7 +41,8 @@ public sealed partial class RegistryOperations
         ThrowIfRefused(needsEngine && !OperationRules.HasOperations(snapshot) ? OperationRules.TooOld : null, ErrorCode.TooOld);
         if (request.Kind == OperationKind.Drain)
         {
-            string[]? outages = await WarnOfShutdownAsync([.. request.Machines.Distinct()], request.IsDryRun, snapshot, cancel);
+            var moved = WithoutTiesToData(request.Units, snapshot);
+            string[]? outages = await WarnOfShutdownAsync([.. request.Machines.Distinct()], request.IsDryRun, moved, cancel);
             return (await PassAsync(request.IsDryRun, PrepareDrain, cancel) with { Warnings = outages }, []);
         }
 
@@ -94,7 +95,8 @@ public sealed partial class RegistryOperations
 
         // Other applications may be stopping too. Those are named only if the present step is not the one that waits.
         string named = units.Contains(status.Current?.Unit) ? status.Current!.Unit : string.Join(", ", units);
-        return status with { IsDraining = true, Waiting = $"{status.Waiting}; the requests of {named} end first" };
+        string advice = units.Any(unit => KeepsVisitorsWaiting(unit, snapshot)) ? ". With Surge=true no visitor would wait for them" : "";
+        return status with { IsDraining = true, Waiting = $"{status.Waiting}; the requests of {named} end first{advice}" };
     }
 
     public async Task<OperationStatus> AbortAsync(string id, CancellationToken cancel)
@@ -125,6 +127,10 @@ public sealed partial class RegistryOperations
 
         throw new FleetApiException($"{id} has continued meanwhile: try again");
     }
+
+    private static bool KeepsVisitorsWaiting(string unit, RegistrySnapshot snapshot) =>
+        snapshot.Jobs.GetValueOrDefault(unit) is { Requirements.AllowsSurge: false, IsExtra: false, TargetMachine: { } machineId }
+        && DrainRules.IsLast(snapshot, unit, machineId);
 
     private static string? WhyMalformed(OperationRequest request) => request switch
     {
@@ -212,6 +218,7 @@ public sealed partial class RegistryOperations
             return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, OperationPhase.Done, [.. steps]);
         }
 
+        await EvictAsync(FindInWayOfDrain(ids, request.Limits, snapshot), app: null, snapshot, cancel);
         foreach (string id in ids)
         {
             await SetDrainAsync(id, new(request.Limits), cancel);

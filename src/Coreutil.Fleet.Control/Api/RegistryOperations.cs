@@ -31,9 +31,16 @@ public sealed partial class RegistryOperations(
 
     public Requester Requester { get; init; }
 
+    /// <summary>Adds a change that the caller has not named to the history.</summary>
+    public Action<string> RecordSideEffect { get; init; } = _ => { };
+
+    public CommandQueue Queue => new(registry, read, time, Requester);
+
     private SecretCheck SecretCheck => new(registry, Key, time);
 
     public async Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) => ClusterEvents.Changes(await read(cancel));
+
+    public async Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel) => Shortfall.FindAll(ClusterState.Of(await read(cancel)));
 
     public async Task<MoveReport> PlanMovesAsync(string[] machineIds, int most, int maxUnavailable, CancellationToken cancel)
     {
@@ -47,8 +54,11 @@ public sealed partial class RegistryOperations(
             return Report(state, [.. planned.Take(Math.Min(most, MaxListedMoves))]);
         }
 
-        var plan = PlanDrain(state, machineIds, most, limits);
-        return plan with { Warnings = await WarnOfShutdownAsync(machineIds, isDryRun: true, snapshot, cancel) };
+        var evicted = FindInWayOfDrain(machineIds, limits, snapshot);
+        snapshot = PreviewEvictions.Without(snapshot, [.. evicted.Select(one => one.Preview)]);
+        string[] outages = await WarnOfShutdownAsync(machineIds, isDryRun: true, snapshot, cancel) ?? [];
+        string[] warnings = [.. evicted.Select(DescribePlanned), .. outages];
+        return PlanDrain(ClusterState.Of(snapshot), machineIds, most, limits) with { Warnings = warnings.Length == 0 ? null : warnings };
     }
 
     public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel)

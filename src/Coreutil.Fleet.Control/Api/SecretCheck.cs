@@ -37,14 +37,21 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
     public async Task<Verdict> JudgeValuesAsync(Dictionary<string, byte[]> values, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         var verdict = new Verdict();
-        var concerned = SecretUse.Of(snapshot, time.GetUtcNow()).Where(use => values.ContainsKey(use.Secret));
+        var now = time.GetUtcNow();
+        var concerned = SecretUse.Of(snapshot, now).Where(use => values.ContainsKey(use.Secret));
+        var withoutPreviews = PreviewEvictions.Without(snapshot, [.. snapshot.Previews.Values.Where(one => !one.IsRemoved)]);
+        var permanentReaders = SecretUse.Of(withoutPreviews, now).ToLookup(use => use.Secret, use => use.Reader);
         foreach (var uses in concerned.GroupBy(use => use.Secret, use => use with { Check = use.CheckNew ?? use.Check }))
         {
             byte[]? current = await OpenAsync(snapshot.CurrentSecret(uses.Key), cancel);
-            verdict = verdict.And(Judge(uses, values[uses.Key], use => current is not null && Test(use, current).Refusal is not null));
+            verdict = verdict.And(Judge(uses, values[uses.Key], use => IsOfGuest(use) || IsInvalid(use, current)));
         }
 
         return verdict;
+
+        bool IsOfGuest(SecretUse use) => permanentReaders.Contains(use.Secret) && !permanentReaders[use.Secret].Contains(use.Reader);
+
+        static bool IsInvalid(SecretUse use, byte[]? value) => value is not null && Test(use, value).Refusal is not null;
     }
 
     /// <summary>Does the same for stored values, as a rollback brings them.</summary>

@@ -1,9 +1,7 @@
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Units;
 
 namespace Coreutil.Fleet.Deployments;
 
@@ -63,20 +61,23 @@ public static class DeployResult
     /// <summary>Returns the worst state among the units, or null if all are healthy.</summary>
     internal static WaitReason? FindDown(IEnumerable<string> units, ClusterState state)
     {
-        var board = new Board(state);
-        var placed = state.Jobs.Values.Where(job => job.TargetMachine is not null).Select(job => job.Service).ToHashSet();
-        var found = new List<WaitReason?>();
-        foreach (var job in units.Select(state.Jobs.GetValueOrDefault).OfType<Job>())
+        var jobs = units.Select(state.Jobs.GetValueOrDefault).OfType<Job>();
+        if (Shortfall.Find(jobs, state, new(state)).MaxBy(one => one.IsFinal) is not { } worst)
         {
-            // As in a step, an instance for which no machine fits is excused if its service runs.
-            bool hasNoPlace = Schedule.HasNoPlace(job, state, board);
-            if (!hasNoPlace || !placed.Contains(job.Service))
-            {
-                found.AddRange(board.MachinesOf(job).DefaultIfEmpty().Select(id => FindDown(job, id, state, hasNoPlace)));
-            }
+            return null;
         }
 
-        return found.OfType<WaitReason>().MaxBy(down => down.IsFinal);
+        string text = $"{Instance.Of(state.Jobs[worst.Unit], worst.Machine)} has this file already, but {worst.Trouble}: {worst.Advice}";
+        return new(new(ReasonCode.Incomplete, text, worst.Unit, worst.Machine), HasFailed: worst.IsFinal, worst.IsFinal);
+    }
+
+    /// <summary>Returns a reason if a timer, socket or path has passed its step untested, because its service is unloaded.</summary>
+    internal static OperationReason? FindIdleTrigger(DeployPlan plan, ClusterState state)
+    {
+        var staying = plan.Steps.Select(step => step.Unit).Except(plan.Removals.Select(removal => removal.Unit));
+        var jobs = (plan.Secret is null ? staying : []).Select(state.Jobs.GetValueOrDefault).OfType<Job>();
+        var idle = jobs.Select(job => Shortfall.OfIdleTrigger(job, state)).FirstOrDefault(one => one is not null);
+        return idle is null ? null : new(ReasonCode.Incomplete, $"{idle.Unit} {idle.Trouble}: {idle.Advice}", idle.Unit);
     }
 
     /// <summary>Finds a unit that was created during the change of a secret, and so has got the old value.</summary>
@@ -84,33 +85,16 @@ public static class DeployResult
     {
         foreach (var change in plan.AllSecrets)
         {
-            if (state.Jobs.Values.FirstOrDefault(job => StaleSecrets.Lacks(job, change.To)) is { } missed)
+            // A preview gets a value in a deployment of its own, which concerns no other unit.
+            bool isOnlyForPreview = plan.IsOfPreview && change.From == change.To;
+            var concerned = state.Jobs.Values.Where(job => job.App == plan.App || !(isOnlyForPreview || state.IsOfPreview(job)));
+            if (concerned.FirstOrDefault(job => StaleSecrets.Lacks(job, change.To)) is { } missed)
             {
                 return new(ReasonCode.Incomplete, $"{missed.Name} {StaleSecrets.Describe(change.To.Name)}", missed.Name);
             }
         }
 
         return null;
-    }
-
-    private static WaitReason? FindDown(Job job, string? machineId, ClusterState state, bool hasNoPlace)
-    {
-        var instance = Instance.Of(job, machineId);
-        if (Readiness.FindTrouble(state, job, machineId) is not { } trouble || Readiness.IsLeftBehind(state, instance))
-        {
-            return null;
-        }
-
-        if (Readiness.HasFinished(state, job, machineId))
-        {
-            return null;
-        }
-
-        bool isChanging = state.Restarts.Any(restart => restart.Units.Contains(job.Name)) || state.Move?.Units.Contains(job.Name) == true;
-        bool isUp = state.StateOf(job, machineId)?.State.Activity.IsUp() == true;
-        bool isFinal = hasNoPlace || (!isChanging && !isUp && Readiness.FindFailure(state, job, machineId) is not null);
-        string text = $"{instance} has this file already, but {trouble}: see {Hint.Of("why", job.Name)}, or restart it";
-        return new(new(ReasonCode.Incomplete, text, job.Name, machineId), HasFailed: isFinal, isFinal);
     }
 
     private static string WithoutPins(StoredUnit file) => SecretPins.Remove(new(UnitText.Read(file.Text))).Serialise();

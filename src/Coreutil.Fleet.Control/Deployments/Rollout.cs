@@ -210,7 +210,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     private RolloutAction Finish()
     {
         var down = DeployResult.FindDown(DeployResult.UnchangedOf(deployment.Plan, state), state);
-        var error = DeployResult.FindMissed(deployment.Plan, state) ?? down?.Reason;
+        var error = DeployResult.FindMissed(deployment.Plan, state) ?? DeployResult.FindIdleTrigger(deployment.Plan, state) ?? down?.Reason;
         bool mayRemove = error is null && deployment.Plan.Removals.Length > 0;
         var next = mayRemove ? _progress with { IsCommitted = true } : _progress with { Phase = OperationPhase.Done, Error = error };
         var end = _surge.End(next);

@@ -101,6 +101,11 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
     private Outage OfData(string subject, Job keeper)
     {
         string cause = $"{keeper.Name} stays with its data, by {keeper.Requirements.StickySetting}";
+        if (state.IsOfPreview(keeper))
+        {
+            return Outage.Lasting(subject, $"{cause}, and a preview has no backups");
+        }
+
         string? advice = keeper switch
         {
             { Requirements.Service.HasPrimary: true } => KeepReplicas,

@@ -14,7 +14,10 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
     /// <summary>The same for each earlier deployment that is still under way.</summary>
     public string[] OtherDeployments { get => field ?? []; init; }
 
-    /// <summary>The same for each deployment in the history, for the events.</summary>
+    /// <summary>The commands that wait for their turn, the first one first. Null before 0.7.0.</summary>
+    public IReadOnlyList<QueuedCommand>? WaitingCommands { get; init; }
+
+    /// <summary>As <see cref="Deployment"/> for each deployment in the history, for the events.</summary>
     [JsonIgnore]
     public IEnumerable<string> Deployments { get; init; } = [];
 
@@ -102,6 +105,13 @@ public sealed record UnitRow(
     /// <summary>An operation starts or stops the unit at present, so it is no fault if it does not run.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsChanging { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOfPreview { get; init; }
+
+    /// <summary>The deadline of its preview, unless that is suspended.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? Expires { get; init; }
 
     /// <summary>A unit that runs without being wanted, such as the service of a socket, must not make up for a wanted one that is down.</summary>
     public bool CountsAs(string state) => (State == Standby ? Running : State) == state && (IsWanted || state != Running);

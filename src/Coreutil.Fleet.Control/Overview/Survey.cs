@@ -20,6 +20,7 @@ public static class Survey
         {
             Units = rows.Units.Any(unit => unit.State == UnitRow.Pending) ? WithReasons(rows.Units, snapshot) : rows.Units,
             Events = ClusterEvents.Recent(snapshot),
+            WaitingCommands = [.. snapshot.Tickets.Values.Where(one => one.IsWaiting).OrderBy(one => one.Place).Select(QueuedCommand.Of)],
             Routes = RouteRows.Of(snapshot),
             Ingresses = RouteRows.IngressesOf(snapshot),
         };
@@ -79,6 +80,8 @@ public static class Survey
     private static UnitRow WithJob(UnitRow row, Job job, RegistrySnapshot snapshot) => row with
     {
         App = job.App ?? "",
+        IsOfPreview = snapshot.FindPreview(job.App) is not null,
+        Expires = snapshot.FindPreview(job.App)?.Deadline,
         IsChanging = row.State is UnitRow.Pending or UnitRow.Starting or UnitRow.Stopping or UnitRow.Unready or UnitRow.Inactive
             && IsChanging(job, snapshot),
         Warning = string.Join("; ", UnitWarnings.Of(job, snapshot)),

@@ -17,7 +17,7 @@ namespace Coreutil.Fleet.Reservations;
 /// <summary>Says what each kind of command reserves. docs/reference/reservations.md has the same list for users.</summary>
 internal static class Claims
 {
-    private const string Memory = "memory of the machines";
+    public const string Memory = "memory of the machines";
 
     /// <summary>The use of units and data by moves, which have their own rules among each other.</summary>
     private const string Moving = "move";
@@ -59,6 +59,23 @@ internal static class Claims
         }
 
         return Reservation.Of([.. claims, .. RivalsOf(changed, before), _cluster]);
+    }
+
+    /// <summary>
+    /// Returns what the deployment of a preview keeps while it runs. It has waited for all that it needs, but holds nothing for which
+    /// a permanent application or a drain would wait.
+    /// </summary>
+    public static Reservation KeptByPreview(Reservation needs, string app, RegistrySnapshot snapshot)
+    {
+        var permanent = snapshot.Jobs.Values.Where(job => job.App != app && !snapshot.IsOfPreview(job)).ToList();
+        Claim[] borrowed =
+        [
+            new(Memory),
+            .. snapshot.Machines.Keys.Select(id => Machine(id, Reservation.Shared)),
+            .. permanent.Select(job => Unit(job.Name, Reservation.Shared)),
+            .. permanent.SelectMany(job => SecretsOf(job, snapshot)),
+        ];
+        return new(needs.Claims.ExceptBy(borrowed.Select(claim => claim.Resource), claim => claim.Key).ToDictionary());
     }
 
     /// <summary>For <c>start</c>, <c>scale</c> and their like. Units of fleet 1.0 claim nothing, so they cost no further write.</summary>

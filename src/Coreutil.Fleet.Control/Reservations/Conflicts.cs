@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
@@ -17,8 +18,26 @@ internal sealed record Intent(string Title, Reservation Needs)
     /// </summary>
     public Proposal? Units { get; private init; }
 
+    /// <summary>The change of a deployment. It waits for another one if the machines' memory does not suffice for both.</summary>
+    public Proposal? Deployment { get; init; }
+
+    /// <inheritdoc cref="Ticket.Target"/>
+    public CommandTarget? Target { get; init; }
+
+    /// <inheritdoc cref="Ticket.IsOfPreview"/>
+    public bool IsOfPreview { get; init; }
+
     public static Intent Of(Proposal units) =>
-        new($"a command for {units.Changed.FirstOrDefault()?.Name}", Claims.OfUnits(units)) { Units = units };
+        For(units.Changed, units.Before, $"a command for {units.Changed.FirstOrDefault()?.Name}", Claims.OfUnits(units)) with
+        {
+            Units = units,
+        };
+
+    public static Intent For(IReadOnlyCollection<Job> jobs, RegistrySnapshot snapshot, string title, Reservation needs) => new(title, needs)
+    {
+        Target = new(jobs.FirstOrDefault(job => job.App is not null)?.App) { Units = [.. jobs.Select(job => job.Service).Distinct()] },
+        IsOfPreview = jobs.Count > 0 && jobs.All(snapshot.IsOfPreview),
+    };
 }
 
 /// <summary>Decides who waits for whom. The API and the engine both ask here.</summary>
@@ -39,14 +58,16 @@ internal static class Conflicts
         }
 
         ulong place = state.Tickets.GetValueOrDefault(ticketId)?.Place ?? ulong.MaxValue;
-        var earlier = others.Where(ticket => ticket.Attempt is not null || ticket.Place < place);
-        var blocker = FindOperation(intent.Needs, state) ?? FindTicket(intent.Needs, earlier);
+        var earlier = others.Where(ticket => ticket.Attempt is not null || ComesFirst(ticket));
+        var blocker = FindOperation(intent.Needs, state) ?? FindRivalForMemory(intent, others, state) ?? FindTicket(intent.Needs, earlier);
         if (blocker?.Ticket is { } queued && FindOperation(queued.Reservation, state) is { } cause)
         {
             return blocker with { WaitsFor = cause.Abort is null ? cause.Title : $"{cause.Title}, which {cause.Abort} aborts" };
         }
 
         return blocker;
+
+        bool ComesFirst(Ticket other) => other.IsOfPreview == intent.IsOfPreview ? other.Place < place : intent.IsOfPreview;
     }
 
     /// <summary>Returns the deployment that keeps the engine from moving these units, or null.</summary>
@@ -60,14 +81,37 @@ internal static class Conflicts
         from one in deployments
         let resource = needs.FindConflict(one.Plan.Reservation)
         where resource is not null
-        let abort = one.Progress.IsCommitted ? null : one.AbortHint
-        select new Blocker(one.Title, resource) { Deployment = one.Number, By = one.Plan.By, Abort = abort }).FirstOrDefault();
+        select BlockerOf(one, resource)).FirstOrDefault();
 
     public static Blocker? FindRun(Reservation needs, IEnumerable<DataRun> runs, ClusterState state) => (
         from run in runs
         let resource = needs.FindConflict(Claims.OfDataRun(run, state))
         where resource is not null
         select new Blocker(run.Title, resource) { Abort = Hint.Of("data abort", run.Request.Unit) }).FirstOrDefault();
+
+    private static Blocker BlockerOf(Deployment deployment, string resource) => new(deployment.Title, resource)
+    {
+        Deployment = deployment.Number,
+        By = deployment.Plan.By,
+        Abort = deployment.Progress.IsCommitted ? null : deployment.AbortHint,
+    };
+
+    /// <summary>Deployments share the memory while all their new units fit. They look at that in turn, so each sees the others.</summary>
+    private static Blocker? FindRivalForMemory(Intent intent, IEnumerable<Ticket> tickets, ClusterState state)
+    {
+        if (intent.Deployment is not { } proposal || !intent.Needs.Claims.ContainsKey(Claims.Memory))
+        {
+            return null;
+        }
+
+        var users = state.Deployments.Where(one => one.Plan.IsOfPreview || one.Plan.Reservation.Claims.ContainsKey(Claims.Memory));
+        if (users.FirstOrDefault(one => PlannedUnits.LosesRoom(one, proposal, state)) is { } rival)
+        {
+            return BlockerOf(rival, Claims.Memory);
+        }
+
+        return FindTicket(Reservation.Of([new(Claims.Memory)]), tickets.Where(ticket => ticket.Attempt is not null));
+    }
 
     private static Blocker? FindOperation(Reservation needs, ClusterState state) =>
         FindDeployment(needs, state.Deployments) ?? FindRun(needs, state.DataRuns, state) ?? FindReboot(needs, state);

@@ -30,25 +30,30 @@ internal static class PlannedUnits
 
         bool Collides(bool isDone)
         {
-            var ended = End(deployment.Plan, state, isDone);
-            var later = proposal with { Before = proposal.Before with { Jobs = ended.Jobs } };
-            return AdmissionRules.Judge(later).Refusal is not null || TakesRoom(ended, isDone);
+            var later = proposal with { Before = proposal.Before with { Jobs = End(deployment.Plan, state, isDone).Jobs } };
+            return AdmissionRules.Judge(later).Refusal is not null || LosesRoom(deployment.Plan, proposal, state, isDone);
         }
+    }
 
-        bool TakesRoom(ClusterState ended, bool isDone)
+    /// <summary>True if the deployment's units would lack memory beside those of the proposal.</summary>
+    public static bool LosesRoom(Deployment deployment, Proposal proposal, ClusterState state) =>
+        LosesRoom(deployment.Plan, proposal, state, isDone: true);
+
+    private static bool LosesRoom(DeployPlan plan, Proposal proposal, ClusterState state, bool isDone)
+    {
+        if (proposal.Changed.All(job => job.Requirements.Resources.Reserved == 0))
         {
-            if (proposal.Changed.All(job => job.Requirements.Resources.Reserved == 0))
-            {
-                return false;
-            }
-
-            var placed = Forecast.Settle(state with { Jobs = proposal.UnitsAfter });
-            var endedBeside = End(deployment.Plan, placed, isDone);
-            bool losesPlace = Forecast.FindLoss(placed, endedBeside) is not null && Forecast.FindLoss(state, ended) is null;
-            return losesPlace || CountUnplaced(endedBeside) > CountUnplaced(ended);
+            return false;
         }
 
-        int CountUnplaced(ClusterState one) => Forecast.Settle(one).Jobs.Values.Count(job => job.NeedsMachine && steps.Contains(job.Name));
+        var own = plan.Steps.Select(step => step.Unit).ToHashSet();
+        var ended = End(plan, state, isDone);
+        var placed = Forecast.Settle(state with { Jobs = proposal.UnitsAfter });
+        var endedBeside = End(plan, placed, isDone);
+        bool losesPlace = Forecast.FindLoss(placed, endedBeside) is not null && Forecast.FindLoss(state, ended) is null;
+        return losesPlace || CountUnplaced(endedBeside) > CountUnplaced(ended);
+
+        int CountUnplaced(ClusterState one) => Forecast.Settle(one).Jobs.Values.Count(job => job.NeedsMachine && own.Contains(job.Name));
     }
 
     /// <summary>Returns the cluster with the new or with the old files of a plan.</summary>

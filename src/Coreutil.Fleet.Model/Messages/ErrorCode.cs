@@ -14,6 +14,8 @@ public static class ErrorCode
     public const string RegistryError = "registry-error";
     public const string Internal = "internal";
     public const string AlreadyDone = "already-done";
+    public const string Cancelled = "cancelled";
+    public const string SharedWithPreview = "shared-with-preview";
     public const string OtherApp = "other-app";
     public const string AddressInUse = "address-in-use";
     public const string DataInUse = "data-in-use";

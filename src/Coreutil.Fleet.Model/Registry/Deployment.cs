@@ -115,6 +115,10 @@ public sealed record DeployPlan(
     /// <summary>The application whose history has this deployment, or null.</summary>
     public string? App { get; init; }
 
+    /// <summary>That application was a preview then. Plans before 0.7.0 do not say so.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOfPreview { get; init; }
+
     /// <summary>The units that are destroyed when all steps have succeeded.</summary>
     public DeployRemoval[] Removals { get => field ?? []; init; }
 
@@ -154,6 +158,9 @@ public sealed record DeployRemoval(string Unit, string From, bool CanReturn)
 /// <param name="Timeout">The time in which a batch must become healthy.</param>
 public sealed record DeployPace(int Batch, int MaxUnavailable, TimeSpan Wait, TimeSpan Timeout)
 {
+    /// <summary>That of <c>fleetctl deploy</c> without options.</summary>
+    public static DeployPace Default { get; } = new(Batch: 1, MaxUnavailable: 1, TimeSpan.FromSeconds(3), TimeSpan.FromMinutes(5));
+
     /// <summary>The user has given the timeout, so it prevails over <c>DeployTimeoutSec=</c>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsTimeoutGiven { get; init; }

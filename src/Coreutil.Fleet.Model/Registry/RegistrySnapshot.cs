@@ -162,6 +162,8 @@ public sealed record RegistrySnapshot
         return FindPreview(model is null ? job.App : Jobs.Values.FirstOrDefault(other => UnitName.Prefix(other.Name) == model)?.App);
     }
 
+    public bool IsOfPreview(Job job) => !Previews.IsEmpty && FindPreviewOf(job) is not null;
+
     public StoredUnit? FindFile(string? hash) =>
         UnitFiles.TryGetValue(hash ?? "", out string? value) && RegistryJson.ReadUnit(value) is { } text ? new(hash!, text) : null;
 

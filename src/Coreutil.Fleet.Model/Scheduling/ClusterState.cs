@@ -64,6 +64,9 @@ public sealed record ClusterState(
 
     public ImmutableSortedDictionary<string, Ticket> Tickets { get; init; } = RegistrySnapshot.Empty.Tickets;
 
+    /// <inheritdoc cref="RegistrySnapshot.FindPreviewOf"/>
+    public Func<Job, Preview?> FindPreviewOf { get; init; } = _ => null;
+
     /// <summary>The only machine for the old and the new unit of each rename under way.</summary>
     public ImmutableDictionary<string, string> Handovers { get; init; } = ImmutableDictionary<string, string>.Empty;
 
@@ -92,9 +95,12 @@ public sealed record ClusterState(
             Restarts = hasOperations ? [.. restarts] : [],
             Deployments = deployments,
             Tickets = snapshot.Tickets,
+            FindPreviewOf = snapshot.Previews.IsEmpty ? _ => null : snapshot.FindPreviewOf,
             Handovers = HandoversOf(steps),
         };
     }
+
+    public bool IsOfPreview(Job job) => FindPreviewOf(job) is not null;
 
     /// <summary>
     /// Returns the cluster for callers that do not know the engine's late machines. Every absent machine with published states counts as late.

@@ -9,17 +9,19 @@ namespace Coreutil.Fleet.Uploads;
 
 /// <summary>The checksums of the uploads that the unit files of a registry name.</summary>
 /// <param name="Current">Those of stored units, and of operations that are under way.</param>
-/// <param name="Earlier">Those that only a rollback needs, the newest first.</param>
+/// <param name="Earlier">Those that only a rollback needs. The newest come first, and those of previews last.</param>
 public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<string> Earlier)
 {
     private static readonly TimeSpan _listingPatience = TimeSpan.FromSeconds(15);
+
+    /// <summary>Those that only the history of previews has, also of ended ones.</summary>
+    public ImmutableArray<string> OfPreviews { get; init; } = [];
 
     public static async Task<FileUses> ReadAsync(IKeysApi keys, RegistryKeys paths, CancellationToken cancel) =>
         Of(await RegistryTree.ReadAsync(keys, paths, cancel, _listingPatience));
 
     public static FileUses Of(RegistrySnapshot snapshot)
     {
-        var deployments = snapshot.Deployments.Values;
         var current = SumsOf(
         [
             .. snapshot.Jobs.Values.SelectMany(job => job.Version.Hashes),
@@ -28,8 +30,14 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
         ]);
 
         // RegistryCare decides how long a unit file stays, and thereby its uploads.
-        var all = SumsOf([.. deployments.Reverse().SelectMany(deployment => deployment.Plan.Hashes), .. snapshot.UnitFiles.Keys]);
-        return new(current, [.. all.Except(current)]);
+        var files = OwnedFile.ListAll(snapshot).ToLookup(file => file.Owner, file => file.Hash);
+        var withoutOwner = snapshot.UnitFiles.Keys.Except(files.SelectMany(hashes => hashes));
+        var permanent = SumsOf([.. files[FileOwner.Permanent], .. withoutOwner]);
+        var ofPreviews = SumsOf([.. files[FileOwner.Preview]]);
+        return new(current, [.. permanent.Union(ofPreviews).Except(current)])
+        {
+            OfPreviews = [.. ofPreviews.Union(SumsOf([.. files[FileOwner.EndedPreview]])).Except(permanent).Except(current)],
+        };
 
         ImmutableArray<string> SumsOf(string?[] hashes) =>
             [.. hashes.OfType<string>().Distinct().Select(snapshot.UnitFiles.GetValueOrDefault).SelectMany(SumsIn).Distinct()];

@@ -2,8 +2,6 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Lists;
@@ -77,7 +75,7 @@ internal static class DeployCommand
             string[] addresses = [];
             try
             {
-                int code = await run.RunAsync(await ShipAsync(api, context, units, shipment, request, cancel), cancel);
+                int code = await run.RunAsync(await new DeployShipping(api, context, shipment).RunAsync(units, request, cancel), cancel);
                 addresses = code == ExitCode.Success && !request.IsDryRun ? await TellResultsAsync(api, context, units, cancel) : [];
                 return code;
             }
@@ -96,50 +94,5 @@ internal static class DeployCommand
         var backedUp = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Backup") is { Length: > 0 });
         await FirstBackups.TellAsync(api, context, [.. backedUp.Select(unit => unit.Name)], cancel);
         return addresses;
-    }
-
-    /// <summary>Returns the request with its files. All builds end before the first upload, so a failed one changes nothing.</summary>
-    private static async Task<DeployRequest> ShipAsync(
-        IFleetApi api, AppletContext context, List<LocalUnit> units, Shipment shipment, DeployRequest request, CancellationToken cancel)
-    {
-        if (request.IsPruning || units.Exists(unit => InstanceCount.Read(unit.File) is not null))
-        {
-            await new FleetdRevision(api).RequireAsync(Revisions.Release04, request.IsPruning ? "--prune" : "Instances=", cancel);
-        }
-
-        if (request is not { Expire: null, Message: null })
-        {
-            await shipment.Revision.RequireAsync(Revisions.Release06, request.Expire is null ? "--message" : "--expire", cancel);
-        }
-
-        await WarnAsync(api, context, units, request.App, cancel);
-        var files = new List<DeployFile>();
-        foreach (var unit in units)
-        {
-            files.Add(new(unit.Name, (await shipment.PrepareAsync(unit, cancel)).Serialise()));
-        }
-
-        request = request with { Files = [.. files] };
-        if (!request.IsDryRun && shipment.HasParcels)
-        {
-            await new DeployRun(api, context).AskAheadAsync(request, cancel);
-            await shipment.UploadAsync(cancel);
-        }
-
-        return request;
-    }
-
-    private static async Task WarnAsync(IFleetApi api, AppletContext context, List<LocalUnit> units, string? app, CancellationToken cancel)
-    {
-        // The list of all units is large, so it is read only if it may remove a warning.
-        if (!DeployWarnings.Find(units, app, stored: []).Any())
-        {
-            return;
-        }
-
-        foreach (string warning in DeployWarnings.Find(units, app, await api.ListUnitsAsync(cancel)))
-        {
-            await context.Error.WriteLineAsync($"WARNING: {warning}");
-        }
     }
 }

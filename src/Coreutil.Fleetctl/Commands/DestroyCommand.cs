@@ -36,12 +36,29 @@ internal static class DestroyCommand
         app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            async api => await app.FindAsync(api, parsed, cancel) is { } own
-                ? await DestroyAppAsync(api, session.Context, own, parsed.GetRequiredValue(units), cancel)
-                : await RunAsync(api, session.Context, await force.ExpandAsync(api, parsed, units, cancel), AtOnce, cancel),
+            api => DestroyAsync(api, parsed, cancel),
             message => $"Error destroying units: {message}",
             cancel));
         return command;
+
+        async Task<int> DestroyAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            string[] words = parsed.GetRequiredValue(units);
+            if (app.Read(parsed) is { } name && words.Length == 0 && await IsOnlyAwaitedAsync(api, session.Context, name, cancel))
+            {
+                return ExitCode.Success;
+            }
+
+            if (await app.FindAsync(api, parsed, cancel) is { } own)
+            {
+                await CancelEarlierAsync(api, session.Context, words.Length == 0 ? [] : [.. own.Select(words)], cancel);
+                return await DestroyAppAsync(api, session.Context, own, words, cancel);
+            }
+
+            var named = await force.ExpandAsync(api, parsed, units, cancel);
+            await CancelEarlierAsync(api, session.Context, [.. named.Select(UnitName.Mangle)], cancel);
+            return await RunAsync(api, session.Context, named, AtOnce, cancel);
+        }
     }
 
     /// <param name="atOnce">1 keeps the order of the units, also if the command is interrupted.</param>
@@ -82,6 +99,16 @@ internal static class DestroyCommand
         return ExitCode.Success;
     }
 
+    /// <summary>Cancels the application's earlier commands. Returns true if nothing but those was left of it.</summary>
+    private static async Task<bool> IsOnlyAwaitedAsync(IFleetApi api, AppletContext context, string app, CancellationToken cancel)
+    {
+        bool hasCancelled = await EarlierCommands.CancelAsync(api, context, new(app), "destroy", cancel);
+        return hasCancelled && (await AppUnits.ListAsync(api, cancel)).All(other => other.Name != app);
+    }
+
+    private static Task CancelEarlierAsync(IFleetApi api, AppletContext context, string[] units, CancellationToken cancel) =>
+        units.Length == 0 ? Task.CompletedTask : EarlierCommands.CancelAsync(api, context, new() { Units = units }, "destroy", cancel);
+
     private static async Task<int> DestroyAppAsync(
         IFleetApi api, AppletContext context, AppUnits app, string[] words, CancellationToken cancel)
     {
@@ -107,7 +134,7 @@ internal static class DestroyCommand
             await RunAsync(api, context, [.. units], AtOnce, cancel);
         }
 
-        await context.Error.WriteAsync(staying.Length == 0 ? "" : $"These stay:\n  {string.Join("\n  ", staying)}\n");
+        await TellStayingAsync(context, staying);
         return ExitCode.Success;
     }
 
@@ -125,10 +152,14 @@ internal static class DestroyCommand
         await context.Out.WriteAsync(string.Concat(app.Select([]).Select(unit => $"Destroyed {unit}\n")));
         await AdmissionCheck.WarnAsync(context, end.Warnings);
         await context.Error.WriteLineAsync($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
+        await TellStayingAsync(context, await FindStayingAsync(api, app.Name, units: [], cancel));
         return ExitCode.Success;
 
         Task<PreviewEnd> EndAsync(CancellationToken limit) => api.Operations.EndPreviewAsync(id, limit);
     }
+
+    private static Task TellStayingAsync(AppletContext context, string[] staying) =>
+        context.Error.WriteAsync(staying.Length == 0 ? "" : $"These stay:\n  {string.Join("\n  ", staying)}\n");
 
     private static async Task<string[]> FindStayingAsync(IFleetApi api, string app, ApplicationSettings[] units, CancellationToken cancel)
     {

@@ -79,7 +79,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
             var report = await api.Operations.PlanMovesAsync(ids, int.MaxValue, limits.MaxUnavailable, cancel);
             report = report with { Stays = report.Stays.RemoveAll(stay => moved.Contains(stay.Unit)) };
             await TellPlanAsync(report);
-            await AdmissionCheck.WarnAsync(context, withData ? null : report.Warnings);
+            await AdmissionCheck.WarnAsync(context, moved.Count == 0 ? report.Warnings : await ListOutagesAsync(ids, [.. moved]));
             await TellStaysAsync(report.Stays.Select(stay => OperationStep.Skip(stay.Unit, stay.Reason)));
             return MoveStatus.WhyNotEmpty(report) is { } left ? throw new FleetApiException(left.Text) : ExitCode.Success;
         }
@@ -106,6 +106,10 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
 
         return ExitCode.Success;
     }
+
+    /// <summary>Returns what is down while the machines are off, although these units have left with their data.</summary>
+    private async Task<string[]?> ListOutagesAsync(string[] ids, string[] moved) =>
+        (await api.Operations.BeginAsync(new(OperationKind.Drain) { Machines = ids, Units = moved, IsDryRun = true }, cancel)).Warnings;
 
     /// <summary>An older fleetd would ignore <c>--surge</c> in the drain itself.</summary>
     private async Task TellExtrasAsync(string[] ids, StopLimits limits)

@@ -8,7 +8,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Commands;
 
-/// <summary>Adds to a deployment what is in no unit file, and so changes no hash: its commit, its message and its expiry.</summary>
+/// <summary>Adds to a deployment what is in no unit file, and so changes no hash: its commit, its message and its preview.</summary>
 internal sealed class ReleaseLabels
 {
     private readonly Option<string?> _message = new("--message", "-m") { Description = "A message for 'fleetctl history'" };
@@ -17,13 +17,22 @@ internal sealed class ReleaseLabels
         Description = "Remove a new application and its data this long after its last deployment: a time such as 72h, or never",
     };
 
-    public ReleaseLabels(Command command) => Array.ForEach([_message, _expire], command.Add);
+    private readonly Option<string[]> _shares = new("--share")
+    {
+        Description = "For a preview: hosts, services, secrets and directories of permanent applications that it uses on purpose",
+    };
+
+    private readonly Option<bool> _isIsolated = new("--isolated") { Description = "Refuse a preview that shares more than --share names" };
+
+    public ReleaseLabels(Command command) => Array.ForEach<Option>([_message, _expire, _shares, _isIsolated], command.Add);
 
     /// <param name="path">One of the deployed files or directories.</param>
     public DeployRequest Apply(DeployRequest request, ParseResult parsed, string path) => request with
     {
         Commit = FindCommit(Path.GetFullPath(path)),
         Message = parsed.GetValue(_message) is { } text ? Shorten(PlainText.Of(text.Trim().Split('\r', '\n')[0])) : null,
+        Shares = parsed.GetValue(_shares) is [_, ..] lists ? [.. lists.SelectMany(SplitNames)] : null,
+        IsIsolated = parsed.GetValue(_isIsolated) ? true : null,
         Expire = parsed.GetValue(_expire) switch
         {
             null => null,
@@ -32,6 +41,9 @@ internal sealed class ReleaseLabels
             var other => throw new FleetApiException($"--expire takes a time with its unit, such as 72h or 3d, or never, not '{other}'"),
         },
     };
+
+    private static IEnumerable<string> SplitNames(string list) =>
+        list.Split(',', StringSplitOptions.TrimEntries).Select(Path.TrimEndingDirectorySeparator);
 
     /// <summary>A pipeline passes the message of a commit, whose length must not fail a release.</summary>
     private static string Shorten(string line) =>

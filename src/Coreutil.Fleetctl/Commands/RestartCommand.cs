@@ -92,7 +92,7 @@ internal static class RestartCommand
                 await run.RunAsync(new(OperationKind.Restart) { Units = units, Limits = request.Limits });
             }
 
-            return ExitCode.Success;
+            return request.Policy.IsWatching ? await FinalState.JudgeAsync(api, context, names, cancel) : ExitCode.Success;
         }
         catch (UnitCreationException failure)
         {

@@ -57,6 +57,20 @@ internal static class RollbackCommand
 
         string? word = words.FirstOrDefault();
         var deployment = await FindAsync(api, word, request.App, cancel);
+
+        // Whoever aborts one deployment by its number usually waits behind it.
+        if (!request.IsDryRun && !(onlyAborts && word is not null))
+        {
+            bool hasCancelled = await EarlierCommands.CancelAsync(api, context, new(deployment.Plan.App ?? ""), "rollback", cancel);
+
+            // One of them may have begun meanwhile.
+            deployment = await FindAsync(api, word, request.App, cancel);
+            if (hasCancelled && onlyAborts && deployment.Progress.IsOver)
+            {
+                return ExitCode.Success;
+            }
+        }
+
         if (!deployment.Progress.IsOver)
         {
             if (request.IsSurge && deployment.Plan is { Surge: null, StandIns: null })
@@ -130,7 +144,9 @@ internal static class RollbackCommand
             return running;
         }
 
-        if (all.LastOrDefault(one => Select(one, word, app).Length > 0) is not { } last)
+        // A preview gets a new secret by itself, which must not hide the deployment that has brought the value.
+        var meant = all.Where(one => (word ?? app) is not null || one.Plan is not { IsOfPreview: true, Secret: not null });
+        if (meant.LastOrDefault(one => Select(one, word, app).Length > 0) is not { } last)
         {
             string which = (app is null ? "" : $" of {app}") + (word is null ? "" : $" for {word}");
             throw new FleetApiException($"there is no deployment{which}: see 'fleetctl history'");

@@ -73,13 +73,33 @@ internal static class RunCommand
     {
         string name = unit.Name;
         using var shipment = new Shipment(api, context);
-        var file = unit.Path.Length == 0 ? unit.File : await shipment.PrepareAsync(unit, cancel);
+        string nameOfRun = RunName.For(name);
+        bool isLocal = unit.Path.Length > 0;
+        if (isLocal && unit.Build is { } build)
+        {
+            await shipment.Pins.CheckAsync(build, cancel);
+        }
 
+        // A build may take an hour, so the run is judged before it.
+        var guessed = isLocal ? await shipment.GuessAsync(unit, keepsImage: false, cancel) : unit.File;
+        await AdmitAsync(api, context, name, guessed, nameOfRun, cancel);
+        var job = JobOf(name, isLocal ? await shipment.PrepareAsync(unit, cancel) : unit.File);
+        await shipment.UploadAsync(cancel);
+        return await new JobRun(api, context, nameOfRun).RunAsync(job, cancel);
+    }
+
+    private static UnitFile JobOf(string name, UnitFile file)
+    {
         // The backups belong to the unit itself, and a run is gone before it could have one.
         var options = XFleetRequirements.WithoutBackups(name, ContainerFile.ForRun(file))
             .Select(option => option with { Value = WithPrefix(option.Value, UnitName.Prefix(name)) });
-        var job = new UnitFile([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
-        string nameOfRun = RunName.For(name);
+        return new([.. options, .. JobOutput.Settings, new(XFleetRequirements.Section, "Once", "true")]);
+    }
+
+    private static async Task AdmitAsync(
+        IFleetApi api, AppletContext context, string name, UnitFile file, string nameOfRun, CancellationToken cancel)
+    {
+        var job = JobOf(name, file);
         var requirements = XFleetRequirements.Read(nameOfRun, job);
         var secrets = await api.Secrets.ListSecretsAsync(cancel);
         string? missing = requirements.Application.SecretNames
@@ -104,8 +124,6 @@ internal static class RunCommand
 
         var start = new AdmissionRequest { Units = [nameOfRun], Files = [new(nameOfRun, job.Serialise())], DesiredState = "launched" };
         await AdmissionCheck.AskAsync(api, context, start, cancel);
-        await shipment.UploadAsync(cancel);
-        return await new JobRun(api, context, nameOfRun).RunAsync(job, cancel);
     }
 
     /// <summary>%p keeps the meaning that it has in the file, so that a run finds the same directories and secrets as the unit.</summary>

@@ -116,7 +116,7 @@ internal static class ScaleCommand
 
         var files = await arguments.ReadFilesAsync(paths, cancel);
         await new StartRun(api, context, request.Policy, cancel).RunAsync(scale with { Files = [.. scale.Files.Union(files)] });
-        return ExitCode.Success;
+        return request.Policy.IsNotWaiting ? ExitCode.Success : await FinalState.JudgeAsync(api, context, scale.Units, cancel);
     }
 
     /// <param name="units">The units by their <see cref="StepAction"/>.</param>

@@ -227,9 +227,10 @@ internal static class SecretCommand
         }
 
         // A command that fails in front of a pipe gives no input, which must not replace a password.
-        if (value.Length == 0 && path == "-")
+        if (value.Length == 0 && (path == "-" || (path != "/dev/null" && FileKinds.Of(path) != FileKind.Regular)))
         {
-            throw new FleetApiException("standard input is empty") { Advice = "For an empty value, give the file /dev/null." };
+            string source = path == "-" ? "standard input" : $"the pipe in {place}";
+            throw new FleetApiException($"{source} is empty") { Advice = "For an empty value, give the file /dev/null." };
         }
 
         return value;

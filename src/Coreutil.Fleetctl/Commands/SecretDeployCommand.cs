@@ -49,7 +49,9 @@ internal static class SecretDeployCommand
         int code = await run.RunAsync(request with { Secret = new(name, current) }, cancel);
         if (code == ExitCode.Success && !request.IsDryRun)
         {
-            await context.Out.WriteLineAsync($"All units have the current value of {name}.");
+            var secret = Array.Find(await api.Secrets.ListSecretsAsync(cancel), one => one.Name == name);
+            string which = secret?.Stale is [_, ..] ? "permanent units" : "units";
+            await context.Out.WriteLineAsync($"All {which} have the current value of {name}.");
         }
 
         return code;

@@ -78,6 +78,7 @@ internal sealed partial class StatusOverview(AppOption app)
                 Events = overview.Events.RemoveAll(happened => !only.Contains(happened.Unit)),
                 Routes = overview.Routes?.Where(route => only.Contains(route.Service)).ToList(),
                 Deployment = last?.Summary ?? "",
+                WaitingCommands = overview.WaitingCommands?.Where(command => command.App == only.Name).ToList(),
             };
         }
 
@@ -123,6 +124,7 @@ internal sealed partial class StatusOverview(AppOption app)
         return $"Machines: {CountMachines(overview)}\nUnits: {string.Join(", ", counts.Select(count => $"{count.Value} {count.Key}"))}\n"
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
             + string.Concat(overview.OtherDeployments.Select(other => $"Earlier deployment: {Cell(other)}\n"))
+            + WaitingCommandsOf(overview)
             + string.Concat((overview.HaltedDrains ?? []).Select(drain => Cell($"Halted drain of {drain.Machine}: {drain.Reason}") + "\n"))
             + (overview.Reboot is { } reboot ? $"Reboot: {Cell(reboot)}\n" : "")
             + $"etcd: {PlainText.Of(etcd.Summary)}\n"
@@ -135,6 +137,13 @@ internal sealed partial class StatusOverview(AppOption app)
             + Table(["TIME", "UNIT", "MACHINE", "EVENT"], [.. events], terminal);
 
         string NameOf(string id) => names.GetValueOrDefault(id, id);
+    }
+
+    private static string WaitingCommandsOf(ClusterOverview overview)
+    {
+        var waiting = overview.WaitingCommands ?? [];
+        var lines = waiting.Take(LongestTable).Select(command => $"Waiting: {Cell(command.ToString())}\n");
+        return string.Concat(lines) + DescribeRest(waiting.Count);
     }
 
     private static string AlertsOf(ClusterOverview overview)

@@ -119,7 +119,13 @@ internal static class TargetCommand
             Array.ForEach(waiting, name => before.Remove(name));
             int code = await WaitAsync(api, context, request, before, sent.RemoveRange(waiting), cancel);
             await data.TellAsync(request.Policy.IsNotWaiting ? [] : sent, cancel);
-            return waiting.Length > 0 ? ExitCode.Failure : code;
+            if (waiting.Length > 0 || code != ExitCode.Success)
+            {
+                return ExitCode.Failure;
+            }
+
+            bool isWatching = request is { TargetState: "launched", Policy.IsWatching: true };
+            return isWatching ? await FinalState.JudgeAsync(api, context, all, cancel) : ExitCode.Success;
         }
         catch (UnitCreationException failure)
         {
@@ -161,6 +167,11 @@ internal static class TargetCommand
             return ExitCode.Success;
         }
 
+        // An earlier start may still be on its way. Only the form of fleet 1.0 does not wait for that.
+        string[] unfinished = [.. before.Keys.Except(sent).Where(name => request.Policy.IsWatching && before[name].Any(IsStarting))];
+        Array.ForEach(unfinished, name => before[name] = []);
+        sent = sent.AddRange(unfinished);
+
         var waiter = new UnitWaiter(api, context);
         bool isDone = await waiter.TryAllAsync(sent, async name =>
         {
@@ -178,6 +189,8 @@ internal static class TargetCommand
 
         return isDone ? ExitCode.Success : ExitCode.Failure;
     }
+
+    private static bool IsStarting(UnitStateEntry state) => state.Activity is Activity.Queued or Activity.Activating;
 
     private static async Task<Dictionary<string, ImmutableArray<UnitStateEntry>>> ReadStatesAsync(IFleetApi api, IEnumerable<string> names, CancellationToken cancel)
     {

@@ -70,7 +70,13 @@ internal static class DataCommand
 
             // A failure from before the choice is no result of the start that follows it.
             UnitStateEntry[] ended = [.. before.Where(state => state.Activity.IsDown())];
-            return await WaitAsync(api, session.Context, unit, ended, wait.Read(parsed), cancel) ? ExitCode.Success : ExitCode.Failure;
+            var policy = wait.Read(parsed);
+            if (!await WaitAsync(api, session.Context, unit, ended, policy, cancel))
+            {
+                return ExitCode.Failure;
+            }
+
+            return policy.IsNotWaiting ? ExitCode.Success : await FinalState.JudgeAsync(api, session.Context, [unit], cancel);
         }
     }
 

@@ -39,10 +39,14 @@ public static class DataEvacuation
     {
         var copies = names.Copies.Where(copy => copy.State != DataCopy.Older && machineIds.Contains(copy.MachineId));
         var users = copies.SelectMany(copy => copy.Users).Select(user => user.Unit).ToHashSet();
+
+        // A preview has no backups, so its data cannot move. It stays, and holds up nothing.
+        var previews = (await api.Operations.ListAppsAsync(cancel)).Where(app => app.Preview is not null);
+        var guests = previews.SelectMany(app => app.Units).ToHashSet();
         return
         [
             .. from unit in await api.ListUnitsAsync(cancel)
-               where users.Contains(unit.Name) || machineIds.Contains(unit.MachineId)
+               where (users.Contains(unit.Name) || machineIds.Contains(unit.MachineId)) && !guests.Contains(unit.Name)
                let own = XFleetRequirements.Read(unit.Name, unit.File)
                where own.IsSticky && (unit.MachineId is not null || !own.IsOneTime || own.Application.Backup is not null)
                orderby own.Application.Backup is null

@@ -59,7 +59,17 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
             }
         }
 
-        return run.Error is { } error ? throw new FleetApiException(error) { Advice = DescribeFailure(run) } : run;
+        if (run.Error is { } error)
+        {
+            throw new FleetApiException(error) { Advice = DescribeFailure(run) };
+        }
+
+        if (run.StopsUnits && await FinalState.JudgeAsync(api, context, [request.Unit], cancel) != ExitCode.Success)
+        {
+            throw new FleetApiException($"the data of {request.Unit} is on {Legend(run.To)}, but the unit does not work");
+        }
+
+        return run;
     }
 
     public async Task AbortAsync(string unit)

@@ -6,6 +6,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Sessions;
 
 namespace Coreutil.Fleetctl.Data;
@@ -14,7 +15,10 @@ namespace Coreutil.Fleetctl.Data;
 /// <param name="named">The IDs of the lost machines. Empty: all that are forgotten or removed.</param>
 internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames names, string[] named, CancellationToken cancel)
 {
-    /// <summary>Returns false if a restore has failed, which ends no other, or if all the missing data is on silent machines.</summary>
+    /// <summary>
+    /// Returns false if a restore has failed, which ends no other, if a unit stays down without its data, or if all the missing data is on
+    /// silent machines.
+    /// </summary>
     public async Task<bool> RestoreAsync(Func<string, DataRequest> requestOf)
     {
         await new FleetdRevision(api).RequireAsync(Revisions.Release06, "--lost", cancel);
@@ -38,7 +42,8 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
             }
         }
 
-        await TellRestAsync([.. (await ListAbsentAsync(jobs)).OrderByDescending(one => graph.RankOf(one.Job.Name))]);
+        var rest = await ListAbsentAsync(jobs);
+        await TellRestAsync([.. rest.OrderByDescending(one => graph.RankOf(one.Job.Name))]);
         if (absent.Length == 0 || (named.Length > 0 && !absent.Any(one => one.IsLost)))
         {
             await context.Out.WriteLineAsync("No unit has its data on such a machine.");
@@ -50,7 +55,9 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
             await context.Error.WriteLineAsync($"These restores have failed: {string.Join(' ', failed)}");
         }
 
-        return failed.Count == 0 && absent.Any(one => one.IsLost);
+        var unrestored = rest.Where(one => one.IsLost).Select(one => one.Job.Name).Except(failed);
+        bool areAllBack = await FinalState.JudgeAsync(api, context, unrestored, cancel) == ExitCode.Success;
+        return areAllBack && failed.Count == 0 && absent.Any(one => one.IsLost);
     }
 
     private static Job JobOf(UnitEntry unit) => Job.Planned(unit.Name, new("", unit.File.Serialise()), TargetState.Launched);

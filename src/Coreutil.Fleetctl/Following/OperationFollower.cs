@@ -24,6 +24,9 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     /// <summary>Sees each answer. True: <see cref="OnStatus"/> gets it although the operation has made no progress.</summary>
     public Func<OperationStatus, bool> HasNews { get; init; } = _ => false;
 
+    /// <summary>Returns other advice for a status, or null.</summary>
+    public Func<OperationStatus, string?> FindAdvice { get; init; } = _ => null;
+
     /// <summary>True if <see cref="OnStep"/> gets a step as soon as it begins.</summary>
     public bool IncludesCurrent { get; init; }
 
@@ -52,7 +55,6 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     /// <exception cref="FleetApiException">The time is over, or fleetd does not answer any more.</exception>
     public async Task<OperationStatus> FollowAsync(StatusReader read, CancellationToken cancel)
     {
-        var watch = new OperationWatch(context, advice);
         var told = new HashSet<string>(StringComparer.Ordinal);
         OperationStatus? seen = null;
         while (seen is not { IsOver: true })
@@ -60,6 +62,7 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
             // The engine limits the waits for requests and for an extra instance, so they do not count.
             bool isExcused = seen is { IsDraining: true } or { Kind: OperationKind.Restart, Current.Extra: not null };
             var longest = isExcused && timeout < _drainTimeout ? _drainTimeout : timeout;
+            var watch = new OperationWatch(context, (seen is null ? null : FindAdvice(seen)) ?? advice);
             seen = await watch.UntilAsync(read.Invoke, WhyNothingNew, longest, cancel);
             await OnStatus(seen);
             var steps = IncludesCurrent && seen.Current is { } current ? seen.Steps.Add(current) : seen.Steps;

@@ -18,6 +18,9 @@ internal sealed record WaitPolicy(int Attempts, bool IsNotWaiting)
     /// <summary>How long a started unit must stay active.</summary>
     public TimeSpan Watch { get; init; }
 
+    /// <summary>False for the forms of fleet 1.0, whose exit codes say less, and for those that do not wait.</summary>
+    public bool IsWatching => Watch > TimeSpan.Zero && !IsNotWaiting;
+
     public bool IsOver(TimeSpan waited) => Attempts > 0 && waited >= UnitWaiter.Window * Attempts;
 }
 

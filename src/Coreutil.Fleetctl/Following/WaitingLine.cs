@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 
@@ -9,10 +10,14 @@ namespace Coreutil.Fleetctl.Following;
 /// <summary>Repeats a request while another operation has what it needs. Each request keeps the command's place in the queue.</summary>
 internal sealed class WaitingLine(IFleetApi api, AppletContext context)
 {
+    /// <summary>A request that names nothing to wait for makes no progress by being repeated. Before 0.6.0, none names it.</summary>
+    private const int MostBlindRetries = 5;
+
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
 
     private readonly OperationWatch _watch = new(context, "The request that was waiting has not begun.");
     private string? _told;
+    private int _blindRetries;
 
     public Task SendAsync(Func<Task> send, CancellationToken cancel) => SendAsync(
         async () =>
@@ -52,6 +57,11 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
 
     private static string Describe(Blocker blocker)
     {
+        if (blocker.Reason is { } reason)
+        {
+            return $"Waiting for {blocker.Title}.\n{reason}";
+        }
+
         string sender = blocker.By is null ? "It" : $"It comes from {blocker.By}, and";
         string cause = blocker.WaitsFor is { } first ? $" It waits for the end of {first}." : "";
         string abort = blocker.Abort is null ? "" : $" {blocker.Abort} aborts it.";
@@ -62,6 +72,12 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
 
     private async Task WaitAsync(Blocker? blocker, string? reason, CancellationToken cancel)
     {
+        _blindRetries = blocker is null ? _blindRetries + 1 : 0;
+        if (_blindRetries > MostBlindRetries && await api.ReadAvailabilityAsync(cancel) is { Revision: >= Revisions.Release06 })
+        {
+            throw new FleetApiException($"{reason}") { Advice = "Nothing has begun. 'fleetctl status' shows the state of etcd." };
+        }
+
         string? subject = blocker?.Title ?? reason;
         if (subject != _told)
         {

@@ -64,6 +64,20 @@ public sealed partial class BuildFile
     /// <summary>The arguments whose values come from the user's shell.</summary>
     public IEnumerable<string> Variables => All("BuildArg").Where(argument => !argument.Contains('='));
 
+    /// <summary>The names of the arguments whose values look as if a shell would fill them in.</summary>
+    public IEnumerable<string> ArgumentsWithVariables => AsWritten("BuildArg")
+        .Where(argument => argument.Contains('=') && Variable().IsMatch(Escape().Replace(argument, "")))
+        .Select(argument => argument.Split('=')[0]);
+
+    /// <summary>The full paths of the files in <c>Secret=</c>.</summary>
+    public HashSet<string> SecretFiles => field ??=
+    [
+        .. from option in All("Secret").SelectMany(secret => secret.Split(','))
+           let pair = option.Split('=', 2)
+           where pair is ["src" or "source", [_, ..]]
+           select Path.GetFullPath(pair[1], Directory),
+    ];
+
     public static bool Is(string? path) => Path.GetExtension(path) == Extension;
 
     internal static bool HasWords(string key) => _keys.Any(one => one.Name == key && one.HasWords);
@@ -104,7 +118,8 @@ public sealed partial class BuildFile
         if (chosen == "file")
         {
             string full = Path.GetFullPath(file ?? throw Refusal("[Build] needs SetWorkingDirectory=DIRECTORY or File="), home);
-            return (Path.GetDirectoryName(full)!, Path.GetDirectoryName(full)!);
+            string directory = Path.GetDirectoryName(full) ?? throw Refusal($"File={file} is no Dockerfile: name the file itself");
+            return (directory, directory);
         }
 
         return (home, Url().IsMatch(chosen) ? chosen : Path.GetFullPath(chosen == "unit" ? "." : chosen, home));
@@ -126,17 +141,23 @@ public sealed partial class BuildFile
 
     private IEnumerable<string> All(string name)
     {
-        var key = _keys.First(one => one.Name == name);
-        var lines = _file.ListValues(Section, name).TakeLast(key.Form == KeyForm.One ? 1 : int.MaxValue);
         string home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
-        return lines.SelectMany(line => key.Split(line)!)
-            .Select(value => Escape().Replace(value, found => found.Value == "%h" ? home : found.Value[1..]));
+        return AsWritten(name).Select(value => Escape().Replace(value, found => found.Value == "%h" ? home : found.Value[1..]));
+    }
+
+    private IEnumerable<string> AsWritten(string name)
+    {
+        var key = _keys.First(one => one.Name == name);
+        return _file.ListValues(Section, name).TakeLast(key.Form == KeyForm.One ? 1 : int.MaxValue).SelectMany(line => key.Split(line)!);
     }
 
     private FleetApiException Refusal(string reason) => new($"{Name}: {reason}");
 
     [GeneratedRegex(@"%[%h]|\$\$")]
     private static partial Regex Escape();
+
+    [GeneratedRegex(@"\$[{(A-Za-z_]")]
+    private static partial Regex Variable();
 
     [GeneratedRegex(@"\A(\w+://|git@)")]
     private static partial Regex Url();

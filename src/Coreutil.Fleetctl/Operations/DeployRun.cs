@@ -61,10 +61,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         {
             await api.Operations.DeployAsync(trial, cancel);
         }
-        catch (FleetApiException)
+        catch (FleetApiException refused) when (refused.Code is not (ErrorCode.Invalid or ErrorCode.TooOld))
         {
-            // A deployment under way may bring what this one lacks, so only the request itself can tell.
-            if ((await api.Operations.ListDeploymentsAsync(cancel)).All(other => other.Progress.IsOver))
+            // A deployment under way may bring what this one lacks, so only the request itself can tell. That of a preview brings nothing.
+            var others = await api.Operations.ListDeploymentsAsync(cancel);
+            if (others.All(other => other.Progress.IsOver || (other.Plan.IsOfPreview && other.Plan.App != request.App)))
             {
                 await api.Operations.DeployAsync(trial, cancel);
             }
@@ -134,6 +135,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             context, reason => TellCauseAsync(reason, limit => FailureReport.ReadAsync(api, plan, reason, limit), cancel));
         var follower = new OperationFollower(context, advice, TimeoutOf(plan))
         {
+            FindAdvice = status => CanAbort(status) ? null : $"Deployment {number} continues in the cluster: see 'fleetctl history'.",
             HasNews = waits.HasNews,
             OnStatus = TellTroubleAsync,
             OnStep = step => hasFailed ? Task.CompletedTask : context.Out.WriteLineAsync(Describe(step)),
@@ -146,6 +148,9 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         await (hasFailed ? TellRestoreAsync(deployment, end, cancel) : AdmissionCheck.WarnAsync(context, end.Warnings));
 
         return hasFailed || end.Reason is null ? end.Phase : throw new FleetApiException(end.Reason.Text);
+
+        // After its last step a deployment only removes units, and a restore is the abort itself.
+        bool CanAbort(OperationStatus status) => !hasFailed && status.Steps.Length < plan.Steps.Length;
 
         async Task TellTroubleAsync(OperationStatus status)
         {

@@ -50,8 +50,8 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     {
         var names = ImmutableArray.CreateBuilder<string>();
         var created = ImmutableArray.CreateBuilder<string>();
-        await CheckAheadAsync(arguments, isReplacing, cancel);
         await AdmitAsync(arguments, isReplacing, cancel);
+        await CheckAheadAsync(arguments, isReplacing, cancel);
         foreach (string argument in arguments)
         {
             string name = UnitName.Mangle(argument);

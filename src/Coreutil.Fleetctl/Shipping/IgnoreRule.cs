@@ -45,8 +45,13 @@ internal sealed class IgnoreRule
         .. from line in File.Exists(path) ? TextFile.Read(path, MaxBytes).Lines : []
            let pattern = line.Trim()
            where pattern is [not '#', ..]
-           select new IgnoreRule(context, pattern.Insert(pattern.StartsWith('!') ? 1 : 0, "/")),
+           select ForBuild(pattern, context),
     ];
+
+    public static IgnoreRule ForBuild(string pattern, string context) => new(context, pattern.Insert(pattern.StartsWith('!') ? 1 : 0, "/"));
+
+    /// <summary>True if the rule matches the entry, and spells its name out.</summary>
+    public bool Names(FileSystemInfo entry) => _parts.LastOrDefault() == entry.Name && Matches(entry, isDirectory: true);
 
     /// <summary>True if the rule matches the entry, or a directory around it.</summary>
     public bool Covers(FileSystemInfo? entry) =>

@@ -10,7 +10,7 @@ using Coreutil.Fleetctl.Loading;
 namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>Builds an image with the engine beside fleetctl, and shows that engine's output.</summary>
-internal sealed class ImageBuild(BuildFile file, IFilesApi? cluster, AppletContext context)
+internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi? cluster, AppletContext context)
 {
     /// <summary>The folder in which <c>import</c> leaves the values of secrets.</summary>
     public const string SecretsFolder = "fleet-secrets";
@@ -18,14 +18,31 @@ internal sealed class ImageBuild(BuildFile file, IFilesApi? cluster, AppletConte
     /// <summary>Docker uses BuildKit unasked from this version on. Compose always does.</summary>
     private const int FirstWithBuildKit = 23;
 
+    /// <summary>Finds the engine, and prints what the user should know before the build.</summary>
+    /// <exception cref="IOException">There is no engine, or the image would get the secrets of an import.</exception>
+    public static async Task<ImageBuild> CheckAsync(
+        BuildFile file, EngineClient[] engines, IFilesApi? cluster, AppletContext context, CancellationToken cancel)
+    {
+        var client = await FindEngineAsync(engines, context, cancel);
+        var sent = new BuildContext(file, client.Engine);
+        sent.RefuseImportedSecrets();
+        string?[] warnings =
+        [
+            sent.DescribePrivateFiles(cancel),
+            .. file.Variables.Where(name => context.Variable(name) is null)
+                .Select(name => $"{file.Name} is built without {name}: export that variable"),
+            .. file.ArgumentsWithVariables.Select(name => $"{file.Name}: the variable in BuildArg={name}=… stays text: "
+                + $"write only BuildArg={name} and export {name}, or use @NAME@ with --set. $$ is the sign itself"),
+        ];
+        await AdmissionCheck.WarnAsync(context, [.. warnings.OfType<string>()]);
+        return new(file, client, cluster, context);
+    }
+
     /// <param name="architecture">Null if the machines are unknown.</param>
     /// <exception cref="IOException">The build has failed.</exception>
-    public async Task<SavedImage> RunAsync(ImageName name, string? architecture, EngineClient[] engines, CancellationToken cancel)
+    public async Task<SavedImage> RunAsync(ImageName name, string? architecture, CancellationToken cancel)
     {
-        var client = await FindEngineAsync(engines, cancel);
-        RefuseSecrets(client.Engine);
-        var unset = file.Variables.Where(variable => context.Variable(variable) is null);
-        await AdmissionCheck.WarnAsync(context, [.. unset.Select(one => $"{file.Name} is built without {one}: export that variable")]);
+        string[] former = await ListAsync($"--filter=reference={file.Tags[0]}", cancel);
 
         // The image gets a second tag, because another pipeline may move the file's tag before the image is saved.
         string own = $"localhost/fleet-build:{Guid.NewGuid():N}";
@@ -43,10 +60,23 @@ internal sealed class ImageBuild(BuildFile file, IFilesApi? cluster, AppletConte
         finally
         {
             await client.RunAsync(["rmi", "--no-prune", own], CancellationToken.None).EndAsync();
+            await RemoveIfUntaggedAsync(former, cancel).EndAsync();
         }
     }
 
-    private async Task<EngineClient> FindEngineAsync(EngineClient[] engines, CancellationToken cancel)
+    private Task<string[]> ListAsync(string filter, CancellationToken cancel) =>
+        client.RunAsync(["images", "--quiet", "--no-trunc", filter], cancel);
+
+    /// <summary>Each build would otherwise leave the image from which it has taken the tag. The engine keeps one that is in use.</summary>
+    private async Task RemoveIfUntaggedAsync(string[] ids, CancellationToken cancel)
+    {
+        foreach (string id in ids.Length == 0 ? [] : ids.Intersect(await ListAsync("--filter=dangling=true", cancel)))
+        {
+            await client.RunAsync(["rmi", id], cancel);
+        }
+    }
+
+    private static async Task<EngineClient> FindEngineAsync(EngineClient[] engines, AppletContext context, CancellationToken cancel)
     {
         var reasons = new List<string>();
         foreach (var client in engines.Select(one => one.Locate()).OfType<EngineClient>())
@@ -65,22 +95,5 @@ internal sealed class ImageBuild(BuildFile file, IFilesApi? cluster, AppletConte
         }
 
         throw new IOException(string.Join("; ", reasons.DefaultIfEmpty("this computer has neither docker nor podman: install one")));
-    }
-
-    /// <summary><c>COPY .</c> would put the secrets into the image, which each user of the machines can read.</summary>
-    private void RefuseSecrets(ContainerEngine engine)
-    {
-        string[] endings = engine == ContainerEngine.Podman ? [".containerignore", ".dockerignore"] : [".dockerignore"];
-        string[] candidates = [.. endings.Select(one => file.Dockerfile + one), .. endings.Select(one => Path.Combine(file.Context, one))];
-        string ignoreFile = Array.Find(candidates, File.Exists) ?? candidates[^1];
-        var rules = IgnoreRule.ReadForBuild(ignoreFile, file.Context);
-        var all = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
-        var folders = Directory.Exists(file.Context) ? new DirectoryInfo(file.Context).EnumerateDirectories(SecretsFolder, all) : [];
-        if (folders.SelectMany(folder => folder.EnumerateFiles()).FirstOrDefault(IsSent) is { } secret)
-        {
-            throw new IOException($"the build could copy {secret} into the image: end {ignoreFile} with the line **/{SecretsFolder}");
-        }
-
-        bool IsSent(FileInfo one) => one.Name[0] != '.' && rules.LastOrDefault(rule => rule.Covers(one)) is not { IsException: false };
     }
 }

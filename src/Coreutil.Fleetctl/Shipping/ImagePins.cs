@@ -19,6 +19,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     private readonly Dictionary<ImageName, (PinnedImage Image, string[] Volumes)> _pulled = [];
     private readonly Dictionary<ImageName, LocalImage> _local = [];
     private readonly Dictionary<(string Source, string? Architecture), SavedImage> _saved = [];
+    private readonly Dictionary<string, ImageBuild> _builds = new(StringComparer.Ordinal);
     private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
 
     /// <summary>The engines that this computer may have.</summary>
@@ -65,6 +66,38 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         return file;
     }
 
+    public bool Builds(BuildFile? build) => build is not null && !SkipsBuilds;
+
+    /// <summary>Prints the warnings about a build, once.</summary>
+    /// <exception cref="FleetApiException">The build could not begin.</exception>
+    public async Task<ImageBuild> CheckAsync(BuildFile build, CancellationToken cancel)
+    {
+        try
+        {
+            return _builds[build.Name] =
+                _builds.GetValueOrDefault(build.Name) ?? await ImageBuild.CheckAsync(build, Engines, api.Files, context, cancel);
+        }
+        catch (IOException failure)
+        {
+            throw Refusal(build, failure.Message, failure);
+        }
+    }
+
+    /// <summary>Returns the file as it may be after its build.</summary>
+    /// <param name="keepsImage">The build gives the image that the stored unit has.</param>
+    /// <exception cref="FleetApiException">No build could give an image for the unit's machines.</exception>
+    public async Task<UnitFile> GuessAsync(string unit, UnitFile file, BuildFile build, bool keepsImage, CancellationToken cancel)
+    {
+        if (PinnedImage.IsIn(file) || PinnedImage.Read(file) is not { Name: var name })
+        {
+            return file;
+        }
+
+        ChooseArchitecture(build, await AskArchitecturesAsync(unit, file, name, cancel));
+        var stored = keepsImage ? await FindStoredAsync(unit, name, cancel) : null;
+        return (stored ?? WithAnyDigest(name)).AddTo(file);
+    }
+
     public void Dispose()
     {
         foreach (var image in _saved.Values)
@@ -72,6 +105,16 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
             image.Dispose();
         }
     }
+
+    private static FleetApiException Refusal(BuildFile build, string reason, Exception? inner = null) =>
+        new($"cannot build {build.Name}: {reason}", inner);
+
+    private static PinnedImage WithAnyDigest(ImageName name) => new(name with { Digest = $"sha256:{new string('0', 64)}" });
+
+    /// <summary>Returns null if the machines are unknown.</summary>
+    private static string? ChooseArchitecture(BuildFile build, string[] architectures) => architectures.Length > 1
+        ? throw Refusal(build, $"its unit may run on {string.Join(" and ", architectures)}: choose one kind with MachineMetadata=")
+        : architectures.FirstOrDefault();
 
     private async Task<PinnedImage?> FindStoredAsync(string unit, ImageName name, CancellationToken cancel)
     {
@@ -104,11 +147,8 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     }
 
     /// <summary>Returns nothing if the machines are unknown. Any digest serves, because it only keeps fleetd from pulling.</summary>
-    private async Task<string[]> AskArchitecturesAsync(string unit, UnitFile file, ImageName name, CancellationToken cancel)
-    {
-        var pinned = new PinnedImage(name with { Digest = $"sha256:{new string('0', 64)}" });
-        return (await AskAsync(unit, pinned.AddTo(file), name, cancel)).Architectures ?? [];
-    }
+    private async Task<string[]> AskArchitecturesAsync(string unit, UnitFile file, ImageName name, CancellationToken cancel) =>
+        (await AskAsync(unit, WithAnyDigest(name).AddTo(file), name, cancel)).Architectures ?? [];
 
     private async Task<(PinnedImage Image, string[] Volumes)> SaveAsync(
         ImageName name, BuildFile? build, string[] architectures, CancellationToken cancel)
@@ -135,14 +175,9 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
 
     private async Task<SavedImage> BuildAsync(ImageName name, BuildFile build, string[] architectures, CancellationToken cancel)
     {
-        if (architectures.Length > 1)
-        {
-            throw new IOException($"its unit may run on {string.Join(" and ", architectures)}: choose one kind with MachineMetadata=");
-        }
-
-        var key = (build.Name, Architecture: architectures.FirstOrDefault());
-        var builder = new ImageBuild(build, api.Files, context);
-        return _saved[key] = _saved.GetValueOrDefault(key) ?? await builder.RunAsync(name, key.Architecture, Engines, cancel);
+        var key = (build.Name, Architecture: ChooseArchitecture(build, architectures));
+        var builder = await CheckAsync(build, cancel);
+        return _saved[key] = _saved.GetValueOrDefault(key) ?? await builder.RunAsync(name, key.Architecture, cancel);
     }
 
     /// <summary>A file with <c>ImageVolumes=</c> has made its choice.</summary>

@@ -36,6 +36,19 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
         return await Pins.PinAsync(unit.Name, packed, cancel, unit.Build);
     }
 
+    /// <summary>Like <see cref="PrepareAsync"/>, but builds nothing. A built image is a new one, or that of the stored unit.</summary>
+    public async Task<UnitFile> GuessAsync(LocalUnit unit, bool keepsImage, CancellationToken cancel)
+    {
+        if (!Pins.Builds(unit.Build))
+        {
+            return await PrepareAsync(unit, cancel);
+        }
+
+        await Revision.RequireAsync(unit.File, cancel);
+        var packed = _paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel);
+        return await Pins.GuessAsync(unit.Name, packed, unit.Build!, keepsImage, cancel);
+    }
+
     /// <summary>Completes when a majority of the members has all that was packed.</summary>
     /// <exception cref="FleetApiException">It has not.</exception>
     public Task UploadAsync(CancellationToken cancel) => UploadAsync(Parcels, cancel);

@@ -50,6 +50,9 @@ public sealed partial class SourceTree
 
     public long Bytes { get; private set; }
 
+    /// <summary>True for the names of files and directories that often hold secrets.</summary>
+    public static bool IsPrivate(string name) => PrivateName().IsMatch(name);
+
     public static bool IsOwnerOnly(UnixFileMode mode) => (mode & (UnixFileMode.GroupRead | UnixFileMode.OtherRead)) == 0;
 
     private static IgnoreRule[] RulesAbove(string directory, string top) =>
@@ -97,7 +100,7 @@ public sealed partial class SourceTree
                 continue;
             }
 
-            if (rule is null && PrivateName().IsMatch(found.Name))
+            if (rule is null && IsPrivate(found.Name))
             {
                 Private.Add(name);
                 continue;

@@ -22,6 +22,9 @@ public sealed class UnitTable(
     private readonly Dictionary<string, SupervisedUnit> _units = new(StringComparer.Ordinal);
     private readonly List<SocketUnit> _sockets = [];
 
+    /// <summary>Gets the name of a unit, and the reason why a job that nobody waits for is refused.</summary>
+    public required Action<string, string> OnRefused { get; init; }
+
     public ImmutableArray<SupervisedUnit> All => [.. _units.Values.OrderBy(unit => unit.Name, StringComparer.Ordinal)];
 
     public IReadOnlyList<SocketUnit> Sockets => _sockets;
@@ -115,7 +118,10 @@ public sealed class UnitTable(
     {
         foreach (string name in names.ToArray())
         {
-            Enqueue(name, kind);
+            if (Enqueue(name, kind).Refusal is { } refusal)
+            {
+                OnRefused(name, $"Failed to enqueue {kind.ToString().ToLowerInvariant()} job, ignoring: {refusal.Reason}");
+            }
         }
     }
 

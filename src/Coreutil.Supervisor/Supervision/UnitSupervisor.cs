@@ -81,7 +81,10 @@ public sealed partial class UnitSupervisor : IDisposable
         Files = new UnitFiles(options);
         Installer = new UnitInstaller(options, Files);
         _definitions = new UnitDefinitions(Files, new UnitDefinitionLoader(specifiers, AutofsMount.WhyNot()));
-        Units = new UnitTable(_index, _jobs, _definitions.Read, Create, OnTaken);
+        Units = new UnitTable(_index, _jobs, _definitions.Read, Create, OnTaken)
+        {
+            OnRefused = (name, reason) => _journals.Report(name, $"{name}: {reason}", Priorities.Warning),
+        };
         _reactions = new Reactions(Units.Look, _index, unit => _jobs.JobOf(unit) is not null);
         _standIns = new HostStandIns(options.EtcdEndpoint);
         foreach (string directory in (string[])[options.LoadedUnits, RuntimeDirectory, Path.Combine(options.StateDirectory, "journal")])

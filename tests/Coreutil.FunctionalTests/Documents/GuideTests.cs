@@ -16,7 +16,7 @@ public sealed class GuideTests
     [Fact]
     public async Task The_README_and_the_guides_to_applications_lead_to_HTTPS_addresses()
     {
-        string[] sites = ["www", "api", "blog", "staging", "site", "wiki", "notes", "polls", "forum", "album", "pr-42"];
+        string[] sites = ["www", "api", "blog", "staging", "site", "wiki", "notes", "polls", "forum", "album", "blog-pr-42"];
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.GuideRoot);
         await Task.WhenAll(GuideSite.StartInternetAsync(network), GuideSite.BootAsync(network, 1));
         var host = network["n1"];

@@ -70,6 +70,7 @@ public sealed class PreviewTests
         await member.UntilAsync("! fleetctl apps | grep pr-1");
         await worker.RestartAsync();
         await AssertCleanAsync(member, worker);
+        await member.UntilAsync("docker images >/run/images && ! grep fleet-image/ /run/images");
 
         await member.ShellAsync($"{Deploy("kept", "3d")} && {Deploy("kept", "never")}");
         await member.FailsAsync(Deploy("kept", "1h"), "kept is a permanent application");

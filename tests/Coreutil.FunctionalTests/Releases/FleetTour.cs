@@ -137,6 +137,7 @@ internal static class FleetTour
             GET /fleet/v1/x-overview
             GET /fleet/v1/x-overview/stream
             GET /fleet/v1/x-failover
+            GET /fleet/v1/x-shortfalls
             """);
         if (await tour.AskAsync("fleet", "GET /fleet/v1/x-moves") is null)
         {
@@ -156,6 +157,7 @@ internal static class FleetTour
             GET /fleet/v1/x-deployments/1
             GET /fleet/v1/x-apps
             DELETE /fleet/v1/x-previews/1
+            POST /fleet/v1/x-queue/cancel {"target":{"app":"none"},"command":"rollback"}
             POST /fleet/v1/x-admission {"units":["a.service"]}
             POST /fleet/v1/x-deployments/1/abort
             POST /fleet/v1/x-units/a.service/stop

@@ -16,7 +16,7 @@ internal sealed class BackupMoves(UserSession session, UserOrders orders, IUserC
         app.Design.HasBackup = true;
         await new Repair(session, orders, cluster.Machines).RunAsync([app]);
 
-        Func<ListedUnit, Task>[] moves = [RestoreAsync, MoveAsync, MoveAsync, AbortAsync, DrainAsync];
+        Func<ListedUnit, Task>[] moves = [RestoreAsync, MoveAsync, MoveAsync, AbortAsync, DrainAsync, FetchAsync, LoseAsync];
         foreach (var move in moves.OrderBy(_ => random.Next(100)))
         {
             if (session.Faults.Count == 0 && Database is { } database)
@@ -66,6 +66,36 @@ internal sealed class BackupMoves(UserSession session, UserOrders orders, IUserC
         {
             session.Fail($"restore: {database.Name} has not got #{saved} back");
         }
+    }
+
+    private async Task FetchAsync(ListedUnit database)
+    {
+        string options = $"--path log --into {cluster.Folder}/fetched-{session.Steps.Count}";
+        var fetch = await session.RunAsync(For("data restore", database, options) with { IsReading = true });
+        if (fetch.Stopped.Any())
+        {
+            session.Fail("restore: --into has stopped a program");
+        }
+    }
+
+    /// <summary>The machine of the database dies after a backup, and returns after the restore.</summary>
+    private async Task LoseAsync(ListedUnit database)
+    {
+        string machine = database.Machine!;
+        if (machine == cluster.Machines[0] || (await session.RunAsync(For("data backup", database))).Exit != 0)
+        {
+            return;
+        }
+
+        await session.CutPowerAsync(machine, TimeSpan.FromSeconds(60));
+        string[] lost = [.. Sight.Units.Where(unit => unit.Text.Has("Backup=") && !Sight.Runs(unit)).Select(unit => unit.Name)];
+        var restore = await session.RunAsync(new("data restore", $"--lost --force {machine}") { Units = lost });
+        if (restore.Exit == 0 && !Sight.Runs(Sight.Find(database.Name)!))
+        {
+            session.Fail($"result: {database.Name} does not run after --lost");
+        }
+
+        await session.BootAsync();
     }
 
     private async Task MoveAsync(ListedUnit database)

@@ -38,6 +38,13 @@ internal sealed class DataCheck
         }
     }
 
+    /// <summary>Takes note of the data for which the deployment of a preview has warned that it is production's.</summary>
+    public void ReadSharing(string output)
+    {
+        string[] warnings = Array.FindAll(output.Split('\n'), line => line.StartsWith("WARNING", StringComparison.Ordinal));
+        _split.UnionWith(_newest.Keys.Where(data => warnings.Any(line => line.Has($"={Path.GetFileName(data)} ") || line.Has($"{data} "))));
+    }
+
     public IEnumerable<string> Judge(Step step)
     {
         var afterSecondChoice = FindStartAfterSecondChoice(step);
@@ -79,7 +86,7 @@ internal sealed class DataCheck
         return areBothChoosing && starts.Length > 1 ? starts[^1] : null;
     }
 
-    private static bool IsChoice(Order order) => order.Verb is "data use" or "data forget" or "data restore";
+    private static bool IsChoice(Order order) => order is { Verb: "data use" or "data forget" or "data restore", IsReading: false };
 
     /// <summary>A job needs a warning to run where its database never was. What it writes there is no copy of that database.</summary>
     private static bool IsStrayJob(ProgramStart start, Sight sight)

@@ -12,7 +12,11 @@ internal static class EndpointCheck
         {
             int[] fit = [.. sight.Running.Where(start => Serves(start, host, sight)).Select(start => start.Serial)];
             int[] reached = await cluster.VisitAsync(host, hasPassword: true);
-            faults.AddRange(reached.Except(fit).Select(serial => $"endpoint: {host} leads to #{serial}"));
+
+            // A host that production does not use is free for a preview.
+            bool isInUse = sight.Units.Any(unit => unit.Desired != "inactive" && unit.Text.Has(host));
+            var guests = sight.Starts.Where(start => !isInUse && PreviewUser.Owns(start.Unit)).Select(start => start.Serial);
+            faults.AddRange(reached.Except(fit).Except(guests).Select(serial => $"endpoint: {host} leads to #{serial}"));
             if (fit.Length > 0 && reached.Length == 0)
             {
                 faults.Add($"endpoint: {host} does not lead to {sight[fit[0]]}");

@@ -17,6 +17,9 @@ internal interface IUserCluster
 
     bool HasContainers { get; }
 
+    /// <summary>True if the machines come back after <c>fleetctl reboot</c>.</summary>
+    bool CanReboot => false;
+
     /// <summary>Runs fleetctl, and presses Ctrl-C after the timeout. Returns both of its outputs.</summary>
     Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout);
 

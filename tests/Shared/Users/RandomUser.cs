@@ -10,7 +10,9 @@ internal sealed class RandomUser
     private readonly UserOrders _orders;
     private readonly AppFiles[] _apps;
     private readonly bool _makesBackups;
+    private readonly bool _reboots;
     private readonly TwoUsers? _two;
+    private readonly PreviewUser? _guest;
 
     /// <param name="isAlone">True: there is no second user, and no advice is followed.</param>
     public RandomUser(IUserCluster cluster, int seed, bool isAlone = false)
@@ -18,6 +20,7 @@ internal sealed class RandomUser
         (_cluster, _random) = (cluster, new((ulong)seed));
         Session = new(cluster);
         _makesBackups = seed % 5 == 0;
+        _reboots = seed % 4 == 1 && cluster.CanReboot;
         _orders = new(cluster, _random);
         _apps =
         [
@@ -25,6 +28,7 @@ internal sealed class RandomUser
             new(new("blog", _random, cluster), cluster, connectPort: 16432, hasGlobalUnit: false),
         ];
         _two = isAlone ? null : new(Session, _orders, cluster, _random, _apps, app => Edit(app, edits: 2));
+        _guest = isAlone || seed % 2 == 1 ? null : new(Session, cluster, new(~(ulong)seed), _apps);
     }
 
     public UserSession Session { get; }
@@ -45,6 +49,11 @@ internal sealed class RandomUser
 
         for (int move = 0; move < moves && !HasFailed; move++)
         {
+            if (_guest is not null)
+            {
+                await _guest.MoveAsync();
+            }
+
             // Most faults need several moves on the same units.
             var app = _apps[_random.Chance(80) ? 0 : 1];
             await (_two is null ? MoveAsync(app, _random.Next(100)) : MoveBothAsync(_two, app));
@@ -61,9 +70,19 @@ internal sealed class RandomUser
             await ChangeUsersAsync();
         }
 
+        if (!HasFailed && _reboots)
+        {
+            await RebootAsync();
+        }
+
         if (!HasFailed && _makesBackups)
         {
             await new BackupMoves(Session, _orders, _cluster, _random, _apps[0]).RunAsync(_two);
+        }
+
+        if (!HasFailed && _guest is not null)
+        {
+            await _guest.EndAsync();
         }
     }
 
@@ -243,6 +262,12 @@ internal sealed class RandomUser
         var secret = isSet ? change.Secret : change.Secret with { Value = "" };
         await Session.RunAsync(new("status", "") { Secret = secret });
         await Session.RunAsync(UserOrders.DeploySecret(secret));
+    }
+
+    private async Task RebootAsync()
+    {
+        var order = new Order("reboot", $"--timeout 60s {_random.Of("--all", _cluster.Machines[1], _cluster.Machines[2])}");
+        await (_two is not null && _random.Chance(50) ? _two.MeetAsync(order) : Session.RunAsync(order));
     }
 
     private async Task CutPowerAsync(string machine)

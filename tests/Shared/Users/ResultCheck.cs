@@ -63,12 +63,21 @@ internal sealed class ResultCheck
     private static bool LacksItsJob(ListedUnit unit, Sight sight) =>
         unit.Text.Has("Requires=") && !sight.Units.Any(job => job.IsLaunched && unit.Text.Has($"Requires={job.Name}"));
 
+    /// <summary>A rollback that fails may have stopped a good program only to try its other file. It must have put that back.</summary>
     private static IEnumerable<string> JudgeFailure(Step step)
     {
-        bool hasExcuse = step.Before.Off is not null || step.Order.Interrupt is not null || step.Started.Any(start => start.Tag.IsFaulty)
-            || step.Before.UnitsOf(step.Order.App ?? "").Any(unit => unit.Tag.IsFaulty);
-        var stopped = step.Stopped.Except(step.Started);
-        return step.Order.Verb == "rollback" && !hasExcuse ? stopped.Select(start => $"the failed rollback has stopped {start}") : [];
+        bool isAbort = step.Order.Interrupt is not null;
+        if (step.Order.Verb != "rollback" || isAbort || step.Before.Off is not null)
+        {
+            return [];
+        }
+
+        bool hasTriedFaulty = step.Started.Any(start => start.Tag.IsFaulty);
+        return
+            from start in step.Stopped.Except(step.Started)
+            where !start.Tag.IsFaulty
+            where !(hasTriedFaulty && step.After.Running.Any(again => again.Tag.App == start.Tag.App && again.Tag.Role == start.Tag.Role))
+            select $"the failed rollback has stopped {start}";
     }
 
     private IEnumerable<string> JudgeSuccess(Order order, Sight sight, string output)

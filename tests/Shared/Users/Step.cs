@@ -11,6 +11,9 @@ internal sealed record Order(string Verb, string Arguments)
 
     public string? Machine { get; init; }
 
+    /// <summary>True for a restore that only fetches files.</summary>
+    public bool IsReading { get; init; }
+
     public int Count { get; init; }
 
     public UserFile[] Files { get; init; } = [];

@@ -56,6 +56,12 @@ internal sealed class UserSession(IUserCluster cluster)
         lock (_data)
         {
             _data.Read(output, Sight);
+            _data.ReadSharing(order.App == PreviewUser.App ? output : "");
+        }
+
+        if (PreviewUser.FindHarm(order, exit, output) is { } harm)
+        {
+            Fail(harm);
         }
 
         if (Held is not null && WaitCheck.Judge(order, output, Held) is { } needless)
@@ -168,11 +174,16 @@ internal sealed class UserSession(IUserCluster cluster)
 
     private async Task<Sight> LookAsync()
     {
-        var units = await cluster.ListUnitsAsync();
+        var units = Array.FindAll(await cluster.ListUnitsAsync(), unit => !PreviewUser.Owns(unit.Name));
         lock (_data)
         {
-            return Sight = Sight with { Units = units, Starts = cluster.ListStarts() };
+            return Sight = Sight with { Units = units, Starts = Array.ConvertAll(cluster.ListStarts(), HideIfOfPreview) };
         }
+
+        // The start keeps its number, by which the checks find a visitor or data that it has taken.
+        static ProgramStart HideIfOfPreview(ProgramStart start) => PreviewUser.Owns(start.Unit)
+            ? start with { Tag = new(PreviewUser.App, Role.Daemon, Behaviour.Good, ""), Data = "", State = ProgramState.Ended }
+            : start;
     }
 
     private async Task<Step> CheckAsync(Step step, List<string> faults)

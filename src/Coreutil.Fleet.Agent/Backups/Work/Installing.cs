@@ -10,6 +10,8 @@ internal sealed class Installing(WorkOrder order, DateTimeOffset now)
     /// <summary>Returns the file with the identities of a complete download. They show which directories are in place already.</summary>
     public static string ListOf(WorkOrder order) => Path.Combine(FileTools.SideOf(order.Paths[0]), DataWork.StagedList);
 
+    public static string StagedOf(string path) => Path.Combine(FileTools.SideOf(path), DataWork.Staged);
+
     public DataResult Run()
     {
         const string Gone = "the download is gone: run the command again";
@@ -29,8 +31,6 @@ internal sealed class Installing(WorkOrder order, DateTimeOffset now)
         (download with { Generation = generation }).Write(CopyMark.PathOf(order));
         return new() { SetAside = aside };
     }
-
-    private static string StagedOf(string path) => Path.Combine(FileTools.SideOf(path), DataWork.Staged);
 
     /// <summary>Returns the new place of the earlier files, or null if there were none.</summary>
     private string? Replace(string path)

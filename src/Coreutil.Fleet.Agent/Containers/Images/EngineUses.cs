@@ -19,6 +19,7 @@ public sealed class EngineUses(TimeProvider time)
     private readonly Lock _lock = new();
     private readonly Dictionary<string, long> _lastUse = new(StringComparer.Ordinal);
     private readonly HashSet<string> _provided = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _released = new(StringComparer.Ordinal);
     private ApplicationSettings[] _units = [];
     private bool _knowsUnits;
     private bool _knowsEngine;
@@ -42,7 +43,17 @@ public sealed class EngineUses(TimeProvider time)
             foreach (string name in names)
             {
                 _lastUse[name] = time.GetTimestamp();
+                _released.Remove(name);
             }
+        }
+    }
+
+    /// <summary>Lets these images go at once, unless a unit has them or asks for them first.</summary>
+    public void Release(IEnumerable<string> tags)
+    {
+        lock (_lock)
+        {
+            _released.UnionWith(tags.Where(_lastUse.ContainsKey));
         }
     }
 
@@ -69,10 +80,12 @@ public sealed class EngineUses(TimeProvider time)
             string[] known = [.. needed.All, .. present.All];
             Array.ForEach([.. _lastUse.Keys.Except(known)], gone => _lastUse.Remove(gone));
             _provided.IntersectWith(known);
+            _released.IntersectWith(known);
 
             // The engines list the newest image first.
             Note([.. known.Except(_lastUse.Keys).Reverse()]);
-            var unused = present.Images.Except(needed.Images).OrderByDescending(tag => _lastUse[tag]);
+            var released = present.Images.Except(needed.Images).Intersect(_released);
+            var unused = present.Images.Except(needed.Images).Except(_released).OrderByDescending(tag => _lastUse[tag]);
             var images =
                 from versions in unused.GroupBy(tag => tag.Split(':')[0])
                 from version in versions.Index()
@@ -81,7 +94,7 @@ public sealed class EngineUses(TimeProvider time)
             var networks = present.Networks.Except(needed.Networks).OrderBy(AgeOf)
                 .Where((name, index) => AgeOf(name) >= (index < KeptNetworks ? _networkAge : _containerAge));
             var containers = present.Containers.Except(needed.Containers).Where(name => AgeOf(name) >= _containerAge);
-            return new([.. containers], [.. images], [.. networks]);
+            return new([.. containers], [.. images, .. released], [.. networks]);
         }
     }
 

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Coreutil.Fleet.Fetching.Uploads;
 
 /// <summary>
-/// Lets a member copy the uploads that it lacks, and remove those that no unit file names. It watches only the unit files, and does not
-/// read the registry in a cluster without uploads.
+/// Lets a member copy the uploads that it lacks, and remove those that no unit file names. It watches only the unit files and the
+/// previews, and does not read the registry in a cluster without uploads.
 /// </summary>
 internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys paths, TimeProvider time, ILogger log)
 {
@@ -20,6 +20,8 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
     private static readonly TimeSpan _urgentPause = TimeSpan.FromMinutes(1);
 
     private volatile TaskCompletionSource _lacking = Waiting.NewSignal();
+    private volatile TaskCompletionSource _previewChanged = Waiting.NewSignal();
+    private bool _hasFilesOfEnded;
 
     private enum Lack
     {
@@ -45,6 +47,17 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
         }
     }
 
+    public async Task WatchPreviewsAsync(CancellationToken cancel)
+    {
+        await foreach (var change in new KeyWatcher(keys, time).WatchAsync(paths.Previews, cancel))
+        {
+            if (change is KeyChange.Happened)
+            {
+                _previewChanged.TrySetResult();
+            }
+        }
+    }
+
     public LoopProgress Progress { get; } = new();
 
     public async Task RunAsync(CancellationToken cancel)
@@ -53,7 +66,14 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
         var (lack, pause) = (Lack.Nothing, TimeSpan.Zero);
         while (true)
         {
-            await Waiting.AnyAsync(time, pause, cancel, _lacking.Task);
+            var longest = _hasFilesOfEnded && pause > OwnFiles.Hold ? OwnFiles.Hold : pause;
+            await Waiting.AnyAsync(time, longest, cancel, _lacking.Task, _previewChanged.Task);
+            if (_previewChanged.Task.IsCompleted)
+            {
+                await Task.Delay(_firstPause, time, cancel);
+                _previewChanged = Waiting.NewSignal();
+            }
+
             if (_lacking.Task.IsCompleted)
             {
                 // A deployment writes its unit files first, so one pass sees them all, and the plan.
@@ -102,11 +122,13 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
             }
 
             var uses = await own.ReadUsesAsync(cancel);
-            foreach (string unused in present.Except(uses.Current).Except(uses.Earlier))
+            string[] unused = [.. present.Except(uses.Current).Except(uses.Earlier)];
+            foreach (string sum in unused)
             {
-                own.Store.RemoveIfIdle(unused, Patience);
+                own.Store.RemoveIfIdle(sum, uses.OfPreviews.Contains(sum) ? OwnFiles.Hold : Patience);
             }
 
+            _hasFilesOfEnded = unused.Intersect(uses.OfPreviews).Any(sum => own.Store.FindLength(sum) is not null);
             return await CopyAsync(uses, present, cancel);
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure))

@@ -36,7 +36,7 @@ public sealed class MachineFiles : IDisposable
             Own = new(roster.Own.Address, store, config.UploadLimit, ListOthersAsync, stop => FileUses.ReadAsync(keys, paths, stop));
             Space.Add(store.Location, Own.ListSpareAsync);
             var care = new FileCare(Own, keys, paths, time, log);
-            Loops = [care.RunAsync, care.WatchAsync];
+            Loops = [care.RunAsync, care.WatchAsync, care.WatchPreviewsAsync];
             Progress = care.Progress;
         }
 

@@ -12,6 +12,9 @@ public sealed class OwnFiles(
     /// <summary>For this time after its use a file gives way to no other, because its deployment may not be in the registry yet.</summary>
     public static readonly TimeSpan Hold = TimeSpan.FromMinutes(10);
 
+    /// <summary>The same for an old file of a preview. With the whole time, a few pushes would cost production its history.</summary>
+    private static readonly TimeSpan _holdOfPreview = TimeSpan.FromMinutes(1);
+
     private readonly Turns _copies = new();
 
     public string Address => address;
@@ -30,7 +33,7 @@ public sealed class OwnFiles(
         await store.AddAsync(sum, content, length, cancel);
         foreach (var file in await ChooseReplacedAsync(sum, length, cancel))
         {
-            store.RemoveIfIdle(file.Sum, Hold);
+            file.Remove();
         }
     }
 
@@ -57,7 +60,7 @@ public sealed class OwnFiles(
     /// <summary>Lists the files that may give way on a full disk. Without etcd there are none, because any may be in use.</summary>
     public async Task<SpareFile[]> ListSpareAsync(CancellationToken cancel)
     {
-        StoredFile[] idle = [.. store.List().Where(file => file.Idle >= Hold)];
+        StoredFile[] idle = [.. store.List().Where(file => file.Idle >= _holdOfPreview)];
         if (idle.Length == 0)
         {
             return [];
@@ -65,8 +68,7 @@ public sealed class OwnFiles(
 
         try
         {
-            var spare = FindSpare(idle, await ReadUsesAsync(cancel));
-            return [.. spare.Select(file => new SpareFile(SpareKind.Upload, file.Length, () => store.RemoveIfIdle(file.Sum, Hold)))];
+            return [.. FindSpare(idle, await ReadUsesAsync(cancel))];
         }
         catch (UploadException)
         {
@@ -90,7 +92,7 @@ public sealed class OwnFiles(
 
     private double ExcessOf(StoredFile[] files, long added) => (double)files.Sum(file => file.Length) + added - limit;
 
-    private async Task<List<StoredFile>> ChooseReplacedAsync(string sum, long length, CancellationToken cancel)
+    private async Task<List<SpareFile>> ChooseReplacedAsync(string sum, long length, CancellationToken cancel)
     {
         StoredFile[] files = [.. store.List().Where(file => file.Sum != sum)];
         double excess = ExcessOf(files, length);
@@ -99,8 +101,8 @@ public sealed class OwnFiles(
             return [];
         }
 
-        var replaced = new List<StoredFile>();
-        foreach (var file in FindSpare(files, await ReadUsesAsync(cancel)).Where(file => file.Idle >= Hold))
+        var replaced = new List<SpareFile>();
+        foreach (var file in FindSpare(files, await ReadUsesAsync(cancel)))
         {
             replaced.Add(file);
             excess -= file.Length;
@@ -110,15 +112,17 @@ public sealed class OwnFiles(
             }
         }
 
-        long kept = files.Except(replaced).Sum(file => file.Length);
+        long kept = files.Sum(file => file.Length) - replaced.Sum(file => file.Length);
         throw new UploadException(
             $"{Resources.Size(length)} do not fit into the upload_limit of {Resources.Size(limit)}, beside {Resources.Size(kept)} of "
             + $"stored units and of the last {Hold.TotalMinutes} minutes: raise that setting of fleetd, or ship less");
     }
 
     /// <summary>Returns the files that may give way to a new one, the least useful first.</summary>
-    private static IEnumerable<StoredFile> FindSpare(IEnumerable<StoredFile> files, FileUses uses) => files
-        .Where(file => !uses.Current.Contains(file.Sum))
-        .OrderBy(file => uses.Earlier.Contains(file.Sum))
-        .ThenByDescending(file => uses.Earlier.IndexOf(file.Sum));
+    private IEnumerable<SpareFile> FindSpare(IEnumerable<StoredFile> files, FileUses uses) =>
+        from file in files
+        let hold = uses.OfPreviews.Contains(file.Sum) ? _holdOfPreview : Hold
+        where !uses.Current.Contains(file.Sum) && file.Idle >= hold
+        orderby uses.Earlier.Contains(file.Sum), uses.Earlier.IndexOf(file.Sum) descending
+        select new SpareFile(SpareKind.Upload, file.Length, () => store.RemoveIfIdle(file.Sum, hold));
 }

@@ -3,6 +3,9 @@ namespace Coreutil.Fleet.Admission.Proposals;
 /// <summary>One condition for the units of a cluster. <see cref="AdmissionRules"/> has the list.</summary>
 internal interface IAdmissionRule
 {
+    /// <summary>The instances of a large service all have the same fault.</summary>
+    int MostWarnings => 10;
+
     /// <summary>
     /// Returns the violations in which a changed unit takes part. Each submit calls this, so it looks at the other units only if a changed
     /// one has a setting of the rule.

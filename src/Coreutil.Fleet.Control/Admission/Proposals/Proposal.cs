@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Admission.Proposals;
 
@@ -18,10 +19,19 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
     /// <summary>The application of a deployment, or null.</summary>
     public string? App { get; init; }
 
+    /// <summary>The record that the application of a deployment will have. Null if it is permanent then.</summary>
+    public Preview? Preview { get; init; }
+
+    /// <inheritdoc cref="Api.DeployRequest.IsIsolated"/>
+    public bool IsIsolated { get; init; }
+
     public bool IsDeployment => Kind is ProposalKind.Deployment or ProposalKind.FilesOnly;
 
     internal ImmutableSortedDictionary<string, Job> UnitsAfter =>
         Before.Jobs.RemoveRange(Removed).SetItems(Changed.Select(job => KeyValuePair.Create(job.Name, job)));
+
+    /// <summary>Returns the preview that has the unit after the command, or null.</summary>
+    internal Preview? FindPreviewOf(Job job) => App is not null && job.App == App ? Preview : Before.FindPreviewOf(job);
 
     /// <summary>Returns a unit as a command outside a deployment leaves it. A new instance has the application of its template.</summary>
     /// <param name="target">Null: the command sets no desired state.</param>

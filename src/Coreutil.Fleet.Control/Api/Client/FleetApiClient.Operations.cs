@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -41,6 +42,9 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 
     public Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel) =>
         CallAsync<PreviewEnd>(HttpMethod.Delete, $"x-previews/{Uri.EscapeDataString(id)}", null, cancel);
+
+    public async Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel) =>
+        await TryCallAsync<Shortfall[]>(HttpMethod.Get, "x-shortfalls", null, cancel) ?? [];
 
     public Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) =>
         CallAsync<ClusterEvent[]>(HttpMethod.Get, "x-changes", null, cancel);

@@ -59,6 +59,8 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public IOperationsApi Operations => Changes;
 
+    public IQueueApi Queue => new CommandQueue(_registry, ReadAsync, _time, _requester);
+
     /// <summary>Only a simulation has them.</summary>
     public IFilesApi? Files { get; internal init; }
 

@@ -18,6 +18,9 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
     /// <summary>The units that are adopted, and those that stay although their files are gone.</summary>
     public OperationStep[] Notes { get; init; } = [];
 
+    /// <summary>The previews that use a secret of the deployment, and get its value afterwards.</summary>
+    public string[] LaterPreviews { get; init; } = [];
+
     public IEnumerable<string> Adopted => Notes.Where(note => note.Action == StepAction.Adopt).Select(note => note.Unit);
 
     /// <summary>Returns what a deployment would say of the files in any cluster.</summary>
@@ -27,13 +30,30 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         return scope is null ? new(refusal) : AdmissionRules.Judge(scope.Proposal with { Kind = ProposalKind.FilesOnly });
     }
 
-    internal static DeployScope OfSecrets(SecretVersion[] secrets, RegistrySnapshot snapshot)
+    /// <param name="app">If this is a preview and the values are the current ones, only its units get them.</param>
+    internal static DeployScope OfSecrets(SecretVersion[] secrets, string? app, RegistrySnapshot snapshot)
     {
         // A unit that lacks a further secret goes on waiting, and gets all values together with that one.
         var next = DeployFiles.WithSecrets(secrets, snapshot).Select(file => snapshot.Jobs[file.Key].With(file.Value));
-        Job[] changed = [.. next.Where(job => job.Application.MissingSecret is null || job.TargetMachine is not null)];
-        var files = changed.ToDictionary(job => job.Name, job => job.Unit);
-        return new(AppHistory.FindOwner(files.Keys, snapshot), files, new(snapshot, changed));
+        Job[] lacking = [.. next.Where(job => job.Application.MissingSecret is null || job.TargetMachine is not null)];
+        string[] changing = [.. secrets.Where(one => one != snapshot.CurrentSecret(one.Name)).Select(one => one.Name)];
+        if (changing.Length == 0 && snapshot.FindPreview(app) is not null)
+        {
+            return OfUnits(Array.FindAll(lacking, job => job.App == app));
+        }
+
+        // A preview that cannot restart must not keep a permanent application from its new value.
+        bool concernsPermanent = lacking.Concat(snapshot.Jobs.Values.Where(UsesChanging)).Any(job => !snapshot.IsOfPreview(job));
+        var isLater = lacking.ToLookup(job => concernsPermanent && snapshot.IsOfPreview(job));
+        return OfUnits([.. isLater[false]]) with { LaterPreviews = [.. isLater[true].Select(job => job.App).OfType<string>().Distinct()] };
+
+        bool UsesChanging(Job job) => job.Application.SecretNames.Intersect(changing).Any();
+
+        DeployScope OfUnits(Job[] changed)
+        {
+            var files = changed.ToDictionary(job => job.Name, job => job.Unit);
+            return new(AppHistory.FindOwner(files.Keys, snapshot), files, new(snapshot, changed));
+        }
     }
 
     /// <summary>Returns the scope, or the reason why the order makes no sense.</summary>

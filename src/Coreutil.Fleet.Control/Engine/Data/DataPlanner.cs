@@ -89,7 +89,7 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
         bool stays = canStay && (request.MachineId ?? from) == from;
         var group = stays ? FindSharers(job, from!) : FindGroup(job);
         Job[] owners = [.. group.Where(one => IsRestored(one) || (!stays && one.Application.Backup is not null))];
-        if ((_rules.WhyNoTransfer() ?? (stays ? null : DataRules.WhyTied(request, group, owners))) is { } tie)
+        if ((_rules.WhyNoTransfer() ?? (stays ? null : _rules.WhyTied(request, group, owners))) is { } tie)
         {
             return (null, tie);
         }

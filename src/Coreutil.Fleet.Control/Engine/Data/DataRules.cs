@@ -16,7 +16,7 @@ internal sealed class DataRules(ClusterState state)
     public static string[] KeysOf(Job job) => Array.ConvertAll(PlacesOf(job), place => place.Key);
 
     /// <summary>Each sticky unit that changes its machine must have all its data in the backup of one of the owners.</summary>
-    public static string? WhyTied(DataRequest request, ImmutableArray<Job> group, Job[] owners)
+    public string? WhyTied(DataRequest request, ImmutableArray<Job> group, Job[] owners)
     {
         var covered = owners.SelectMany(PlacesOf).ToHashSet();
         foreach (var job in group)
@@ -171,9 +171,12 @@ internal sealed class DataRules(ClusterState state)
         return Array.Find(PlacesOf(source), place => PlacesOf(state.Jobs[request.Unit]).Any(place.Overlaps));
     }
 
-    private static (string Lack, string Advice) DescribeLack(Job? job) => job is { Application.DeclinesBackup: true }
-        ? ("has Backup=none", "name a secret there, and deploy it")
-        : ("has no Backup=", "add that line to [X-Fleet], and deploy it");
+    private (string Lack, string Advice) DescribeLack(Job? job) => job switch
+    {
+        not null when state.IsOfPreview(job) => ("is a preview's, and has no backups", "destroy the preview, and deploy it anew"),
+        { Application.DeclinesBackup: true } => ("has Backup=none", "name a secret there, and deploy it"),
+        _ => ("has no Backup=", "add that line to [X-Fleet], and deploy it"),
+    };
 
     private static bool HasOtherOwner(DataView view, string machineId) => view.Foreign.Contains(machineId)
         || view.Uses.Any(use => use.Machine == machineId && use is { Role: DataRole.Owner, Standing: DataStanding.Current });

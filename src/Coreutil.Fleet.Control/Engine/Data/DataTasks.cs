@@ -69,6 +69,7 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         return task with
         {
             App = job.App,
+            Preview = state.FindPreviewOf(job)?.Id,
             Image = job.Application.Container?.One("Image"),
             Options = run.Request.Unit == task.Unit ? run.Request.Options : DataOptions.None,
             Bounds = BoundsOf(job, run),

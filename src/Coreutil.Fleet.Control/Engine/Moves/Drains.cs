@@ -8,14 +8,14 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Engine.Moves;
 
 /// <summary>A unit that a drain cannot move.</summary>
-/// <param name="IsMeant">The unit's own settings keep it there. False: it would move if it could.</param>
+/// <param name="IsMeant">The unit's own settings keep it there, or it is a preview's. So the drain succeeds without it.</param>
 /// <param name="IsBusy">Only a running command keeps it there, so it moves when that has ended.</param>
 public sealed record Stay(string Unit, string Reason, bool IsMeant, bool IsBusy = false);
 
 /// <summary>Decides which units leave the drained machines, and in which order.</summary>
 public static class Drains
 {
-    /// <summary>Returns the moves that empty the drained machines, with units that are down first, and the units that stay.</summary>
+    /// <summary>Returns the moves that empty the drained machines, and what stays. Units that are down go first, previews last.</summary>
     public static (ImmutableArray<Move> Moves, ImmutableArray<Stay> Stays) Plan(ClusterState state) => Plan(state, new(state));
 
     /// <summary>
@@ -90,7 +90,8 @@ public static class Drains
         var moves = ImmutableArray.CreateBuilder<Move>();
         var stays = ImmutableArray.CreateBuilder<Stay>();
         var groups = state.Drains.Keys.SelectMany(id => planner.Board.GroupsOn(id).Select(group => (From: id, Group: group)))
-            .OrderBy(place => place.Group.Any(job => Readiness.IsHealthy(state, job)))
+            .OrderBy(place => place.Group.All(state.IsOfPreview))
+            .ThenBy(place => place.Group.Any(job => Readiness.IsHealthy(state, job)))
             .ThenBy(place => place.Group.Any(job => Primaries.Is(state, new(job.Name))));
         foreach (var (from, group) in groups)
         {
@@ -99,7 +100,10 @@ public static class Drains
             string? fixture = planner.WhyFixed(group);
             string? lasting = fixture ?? WhyStuck(state, from);
             string? command = lasting is null ? planner.WhyBusy(group) : null;
-            string? hindrance = lasting ?? command ?? rule.WhyNever(stops, drain.Limits.MaxUnavailable);
+            bool isGuest = group.All(state.IsOfPreview);
+            string? hindrance = lasting ?? command ?? (isGuest
+                ? Conflicts.FindHolder(group.Select(job => job.Name), state)?.ToString()
+                : rule.WhyNever(stops, drain.Limits.MaxUnavailable));
             if (hindrance is null && planner.Choose(group, _ => true) is { } to)
             {
                 moves.Add(planner.Apply(group, from, to.Id, drain.Limits));
@@ -107,7 +111,8 @@ public static class Drains
             else
             {
                 string reason = hindrance ?? "no other machine fits";
-                stays.AddRange(group.Select(job => new Stay(job.Name, reason, IsMeant: fixture is not null, IsBusy: command is not null)));
+                var (isMeant, isBusy) = (fixture is not null || isGuest, command is not null && !isGuest);
+                stays.AddRange(group.Select(job => new Stay(job.Name, reason, isMeant, isBusy)));
             }
         }
 

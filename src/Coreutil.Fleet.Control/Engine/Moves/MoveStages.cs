@@ -28,12 +28,21 @@ public static class MoveStages
     }
 
     /// <summary>Returns why the units of the move may not stop now, or null.</summary>
-    public static string? WhyNot(Move move, ClusterState state, StopRule rule) => WhyLast(move, state, rule)
-        ?? rule.WhyNot(MovePlanner.StopsOf(move.Units, move.From, state, rule), LimitsOf(move).MaxUnavailable);
+    public static string? WhyNot(Move move, ClusterState state, StopRule rule)
+    {
+        var stops = MovePlanner.StopsOf(move.Units, move.From, state, rule);
+        return DrainsGuest(move, state) ? null : WhyLast(move, state, rule) ?? rule.WhyNot(stops, LimitsOf(move).MaxUnavailable);
+    }
+
+    /// <summary>True if a drain moves the units of a preview. It waits neither for their downloads nor for their health.</summary>
+    public static bool DrainsGuest(Move move, ClusterState state) =>
+        move.IsDrain && move.Units.All(name => state.Jobs.TryGetValue(name, out var job) && state.IsOfPreview(job));
 
     /// <inheritdoc cref="StopRule.WhyLast"/>
     public static string? WhyLast(Move move, ClusterState state, StopRule rule) =>
-        LimitsOf(move).KeepsLastInstance ? rule.WhyLast(MovePlanner.StopsOf(move.Units, move.From, state, rule)) : null;
+        LimitsOf(move).KeepsLastInstance && !DrainsGuest(move, state)
+            ? rule.WhyLast(MovePlanner.StopsOf(move.Units, move.From, state, rule))
+            : null;
 
     /// <summary>Returns why the move is not over, or null.</summary>
     public static string? WhyOpen(Move move, ClusterState state)

@@ -159,7 +159,8 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
 
     private async Task ConcludeAsync(DeployPlan plan, OperationPhase phase, ClusterState state, CancellationToken cancel)
     {
-        foreach (var secret in plan.AllSecrets)
+        // A deployment that only spreads the current value may end after another one has set the next.
+        foreach (var secret in plan.AllSecrets.Where(change => change.From != change.To))
         {
             await registry.SetCurrentSecretAsync(phase == OperationPhase.Done ? secret.To : secret.From, cancel);
         }

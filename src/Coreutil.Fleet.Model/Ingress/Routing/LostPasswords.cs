@@ -26,7 +26,8 @@ public static class LostPasswords
         foreach (var route in routes.DistinctBy(one => one.Address))
         {
             var serving = route.ListCoveringAddresses().Select(present.GetValueOrDefault).FirstOrDefault(one => one is not null);
-            if (serving is { RedirectsTo: null } && serving.Units.All(job => job.Application.Site.Password is null))
+            bool isOpen = serving is { RedirectsTo: null } && serving.Units.All(job => job.Application.Site.Password is null);
+            if (isOpen && table.Plans.FindPassword(serving!.Route) is null)
             {
                 yield return route;
             }

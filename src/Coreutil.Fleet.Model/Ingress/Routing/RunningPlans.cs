@@ -1,12 +1,13 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Ingress.Routing;
 
 /// <summary>
 /// What the deployments under way mean for an ingress. They change one unit after the other, and no state in between may open a request
-/// that the old or the new files protect.
+/// that the old or the new files protect. A halted deployment has left such a state, so it counts as long as that lasts.
 /// </summary>
 internal sealed class RunningPlans
 {
@@ -18,14 +19,14 @@ internal sealed class RunningPlans
     public RunningPlans(RegistrySnapshot snapshot)
     {
         _snapshot = snapshot;
-        foreach (var deployment in snapshot.OpenDeployments)
+        foreach (var deployment in snapshot.Deployments.Values.Where(one => !one.Progress.IsOver || HasLeftNewFiles(one)))
         {
             var steps = deployment.Plan.Steps.Where(step => !step.IsCheck).ToList();
             var (withOldFiles, withNewFiles) = deployment.IsRestoring ? (_coming, _going) : (_going, _coming);
             withNewFiles.AddRange(FindProtected(steps.ToLookup(step => step.To, step => step.Unit)));
             withOldFiles.AddRange(FindProtected(steps.ToLookup(step => step.From ?? "", step => step.Unit)));
             withOldFiles.AddRange(FindProtected(deployment.Plan.Removals.ToLookup(one => one.From, one => one.Unit)));
-            _newFiles.UnionWith(steps.Select(step => step.To));
+            _newFiles.UnionWith(deployment.Progress.IsOver ? [] : steps.Select(step => step.To));
         }
     }
 
@@ -37,6 +38,20 @@ internal sealed class RunningPlans
         _coming.Find(job => job.Application.Routes.Any(one => one.Address == route.Address))?.Application.Site.Password;
 
     public bool Brings(Job running) => _newFiles.Count > 0 && _newFiles.Contains(SurgeMark.SourceOf(running));
+
+    private bool HasLeftNewFiles(Deployment halted)
+    {
+        if (halted.Progress.Phase != OperationPhase.Halted || _snapshot.Deployments.Values.Any(Supersedes))
+        {
+            return false;
+        }
+
+        return halted.Plan.Steps.Any(step => step.From != step.To && _snapshot.Jobs.GetValueOrDefault(step.Unit)?.Unit.Hash == step.To);
+
+        bool Supersedes(Deployment later) => later.Number > halted.Number
+            && later is { Progress.Phase: OperationPhase.Done, Plan: { Secret: null, Files: { } files } }
+            && halted.Plan.Steps.Any(step => files.ContainsKey(step.Unit) || files.ContainsKey(Instance.ServiceOf(step.Unit)));
+    }
 
     private IEnumerable<Job> FindProtected(ILookup<string, string> unitsByFile) =>
         from units in unitsByFile

@@ -78,6 +78,9 @@ public sealed record DataTask(string Id, DataAction Action, string Unit, string[
 
     public string? App { get; init; }
 
+    /// <summary>The ID of the preview that has the unit, or null.</summary>
+    public string? Preview { get; init; }
+
     public DataOptions Options { get => field ?? DataOptions.None; init; }
 
     public DataBounds Bounds { get => field ?? new(); init; }

@@ -18,6 +18,12 @@ public sealed record Preview(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Renewals { get; init; }
 
+    /// <summary>The hosts, services, secrets and directories of permanent applications that it shares on purpose.</summary>
+    public string[]? Shares { get; init; }
+
+    /// <summary>Set if it ends because it is in the way.</summary>
+    public Eviction? Eviction { get; init; }
+
     /// <summary>When its removal has begun. Nothing takes that back.</summary>
     public DateTimeOffset? Ended { get; init; }
 
@@ -31,3 +37,7 @@ public sealed record Preview(
     [JsonIgnore]
     public IReadOnlyDictionary<string, string> Holders { get => field ?? ImmutableDictionary<string, string>.Empty; init; }
 }
+
+/// <param name="For">The permanent application that waits for the removal. Null for a drain.</param>
+/// <param name="Cause">Continues "because".</param>
+public sealed record Eviction(string Cause, string? For = null);

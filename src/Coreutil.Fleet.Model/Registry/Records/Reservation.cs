@@ -45,7 +45,40 @@ public readonly record struct Claim(string Resource, string Use = Reservation.Ex
 /// <param name="Title">Names the command in a sentence.</param>
 /// <param name="Attempt">Set while the command checks and writes, with a new value each time. Null while it waits.</param>
 /// <param name="Place">The order of the queue: the store's index of the first write. That write itself has 0.</param>
-public sealed record Ticket(string Title, Reservation Reservation, string? By = null, string? Attempt = null, ulong Place = 0);
+public sealed record Ticket(string Title, Reservation Reservation, string? By = null, string? Attempt = null, ulong Place = 0)
+{
+    /// <summary>What a later command compares with its own target. Null if none cancels this command, and before 0.7.0.</summary>
+    public CommandTarget? Target { get; init; }
+
+    /// <summary>The command is for a preview, so it queues behind those of permanent applications.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOfPreview { get; init; }
+
+    /// <summary>A deployment that still builds or uploads. It claims nothing yet, and only notes when it has begun.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsPreparing { get; init; }
+
+    /// <summary>The command waits for its turn. A ticket without claims is that of a build, or a cancellation.</summary>
+    [JsonIgnore]
+    public bool IsWaiting => Attempt is null && !Reservation.IsEmpty;
+}
+
+/// <summary>What a command changes.</summary>
+/// <param name="App">Empty for deployments without an application, which count as one. Null for other commands without one.</param>
+public sealed record CommandTarget(string? App = null)
+{
+    /// <summary>A template stands for its instances.</summary>
+    public string[] Units { get => field ?? []; init; }
+}
+
+/// <summary>A command that has not begun.</summary>
+/// <param name="Title">Names it in a sentence.</param>
+public sealed record QueuedCommand(string Title, string? App = null, string? By = null)
+{
+    public static QueuedCommand Of(Ticket ticket) => new(ticket.Title, ticket.Target?.App is [_, ..] app ? app : null, ticket.By);
+
+    public override string ToString() => By is null ? Title : $"{Title} from {By}";
+}
 
 /// <summary>What a command has to wait for.</summary>
 /// <param name="Title">Names the other operation or command in a sentence.</param>
@@ -66,11 +99,23 @@ public sealed record Blocker(string Title, string Resource)
     /// <summary>For a command in the queue: the operation for which that one waits, with the way to abort it. Or null.</summary>
     public string? WaitsFor { get; init; }
 
+    /// <summary>A sentence that says why the command waits, if <see cref="Resource"/> does not.</summary>
+    public string? Reason { get; init; }
+
     /// <summary>Its ticket, if it has not begun.</summary>
     [JsonIgnore]
     public Ticket? Ticket { get; init; }
 
-    public override string ToString() => HasBegun
-        ? $"{Title} is under way, and has reserved the {Resource}: wait for it{(Abort is null ? "" : $", or abort it with {Abort}")}"
-        : $"{Title} comes first, and needs the {Resource} too: wait for it";
+    public override string ToString()
+    {
+        if (Reason is not null)
+        {
+            return $"{Title} comes first: wait for it. {Reason}";
+        }
+
+        string abort = Abort is null ? "" : $", or abort it with {Abort}";
+        return HasBegun
+            ? $"{Title} is under way, and has reserved the {Resource}: wait for it{abort}"
+            : $"{Title} comes first, and needs the {Resource} too: wait for it";
+    }
 }

@@ -37,6 +37,12 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
         try
         {
             log.RequestCame(http.Request.Method, http.Request.Path, http.Request.QueryString);
+            if (await DryRunGuard.CheckAsync(http) is { } refusal)
+            {
+                await ApiReply.RefuseAsync(http, refusal.Status, refusal.Message);
+                return;
+            }
+
             await (FilesHandler.Serves(http.Request) ? parts.Files.AnswerAsync(http) : AnswerAvailableAsync(http));
         }
         catch (OperationCanceledException) when (http.RequestAborted.IsCancellationRequested)
@@ -151,12 +157,13 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-images"] => parts.Images.AnswerAsync(http),
             ["x-data", "sizes"] => parts.DataFiles.AnswerSizesAsync(http),
             ["x-data", "presence"] => parts.DataFiles.AnswerPresenceAsync(http),
-            ["x-data" or "x-previews", ..] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
+            ["x-data" or "x-previews" or "x-queue", ..] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-usage"] => parts.Usage.AnswerAsync(http),
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
-            ["x-apps" or "x-admission" or "x-alerts" or "x-failover"] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
+            ["x-apps" or "x-admission" or "x-alerts" or "x-failover" or "x-shortfalls"] words =>
+                PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
             ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]
                 words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
@@ -188,6 +195,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             Key = parts.Key,
             Requester = requester,
             Engine = Engine,
+            RecordSideEffect = what => Caller.Of(http).Record(what),
         };
     }
 

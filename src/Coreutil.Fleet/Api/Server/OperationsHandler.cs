@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -16,8 +14,7 @@ namespace Coreutil.Fleet.Api.Server;
 /// </summary>
 internal sealed class OperationsHandler(IRegistry registry, RegistryOperations operations, RegistrySecrets secrets, RegistryData data)
 {
-    private const string DryRun = "isDryRun";
-    private const string NoDryRun = "this route has no dry run";
+    private static readonly object _noContent = new();
 
     public required AlertSetup Alerts { get; init; }
 
@@ -26,26 +23,29 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
         var cancel = http.RequestAborted;
         var query = http.Request.Query;
         var json = OperationsApiJson.Default;
+        var queue = operations.Queue;
         try
         {
             object answer = (http.Request.Method, path) switch
             {
-                (not "GET", _) when query.Any(pair => pair.Key is "dryRun" or DryRun && pair.Value != "false") =>
-                    new Refusal(StatusCodes.Status400BadRequest, "a dry run is asked for in the body, and not in the query"),
                 ("GET", ["x-operations"]) => await operations.ListAsync(cancel),
                 ("POST", ["x-operations"]) => await WithBodyAsync(http, json.OperationRequest, BeginAsync),
                 ("GET", ["x-operations", var id]) => await operations.ReadAsync(id, cancel),
-                ("POST", ["x-operations", var id, "abort"]) => await WithoutBodyAsync(http, () => operations.AbortAsync(id, cancel)),
+                ("POST", ["x-operations", var id, "abort"]) => await operations.AbortAsync(id, cancel),
                 ("GET", ["x-deployments"]) => await operations.ListDeploymentsAsync(cancel),
                 ("POST", ["x-deployments"]) => await WithBodyAsync(http, json.DeployRequest, Recorded().DeployAsync),
                 ("POST", ["x-deployments", "rollback"]) => await WithBodyAsync(http, json.DeployRequest, Recorded().RollBackAsync),
                 ("GET", ["x-deployments", var number]) => await operations.ReadDeploymentAsync(Number(number), cancel),
-                ("POST", ["x-deployments", var number, "abort"]) =>
-                    await WithoutBodyAsync(http, () => Recorded().AbortAsync(Number(number), cancel)),
+                ("POST", ["x-deployments", var number, "abort"]) => await Recorded().AbortAsync(Number(number), cancel),
                 ("GET", ["x-deployments", var number, "texts"]) => await operations.ReadTextsAsync(Number(number), cancel),
                 ("POST", ["x-admission"]) => await WithBodyAsync(http, json.AdmissionRequest, operations.JudgeAsync),
                 ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
-                ("DELETE", ["x-previews", var id]) => await WithoutBodyAsync(http, () => Recorded().EndPreviewAsync(id, cancel)),
+                ("DELETE", ["x-previews", var id]) => await Recorded().EndPreviewAsync(id, cancel),
+                ("PUT", ["x-queue", "own"]) =>
+                    await WithBodyAsync(http, json.CommandTarget, (target, stop) => WithoutAnswerAsync(queue.AnnounceAsync(target, stop))),
+                ("DELETE", ["x-queue", "own"]) => await WithoutAnswerAsync(queue.WithdrawAsync(cancel)),
+                ("POST", ["x-queue", "cancel"]) => await WithBodyAsync(http, json.Cancellation, Recorded().CancelAsync),
+                ("GET", ["x-shortfalls"]) => await operations.ListShortfallsAsync(cancel),
                 ("GET", ["x-changes"]) => await operations.ListChangesAsync(cancel),
                 ("GET", ["x-failover"]) => await operations.ForecastAsync(query["machineID"].FirstOrDefault(), cancel),
                 ("GET", ["x-moves"]) => await PlanMovesAsync(query, cancel),
@@ -53,33 +53,30 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                     await WithBodyAsync(http, json.RebalanceRequest, Recorded().RebalanceAsync, new(StopLimits.Default, [])),
                 ("PUT", ["x-drained", var id]) => await WithBodyAsync(
                     http, json.StopLimits, (limits, stop) => Recorded().DrainAsync(id, limits, stop), StopLimits.Default),
-                ("DELETE", ["x-drained", var id]) => await WithoutBodyAsync(http, () => Recorded().UndrainAsync(id, cancel)),
+                ("DELETE", ["x-drained", var id]) => await Recorded().UndrainAsync(id, cancel),
                 ("POST", ["x-restarts", var unit]) =>
                     await WithBodyAsync(http, json.RestartRequest, (request, stop) => Recorded().RestartAsync(unit, request, stop)),
                 ("GET", ["x-restarts", var unit]) => await operations.ReadRestartAsync(unit, query["machineID"].ToString(), cancel),
                 ("GET", ["x-runs"]) => await operations.ListRunsAsync(query["unitName"].FirstOrDefault(), cancel),
-                ("POST", ["x-runs", var unit, "done"]) => await WithoutBodyAsync(http, () => Recorded().MarkDoneAsync(unit, cancel)),
+                ("POST", ["x-runs", var unit, "done"]) => await Recorded().MarkDoneAsync(unit, cancel),
                 ("GET", ["x-data"]) => await data.ListDataAsync(withSizes: false, cancel),
                 ("GET", ["x-data", "notices"]) => await data.ListDataNoticesAsync(cancel),
                 ("POST", ["x-data", "use"]) => await WithBodyAsync(http, json.DataChoice, Recorded().UseDataAsync),
                 ("POST", ["x-data", "forget"]) => await WithBodyAsync(http, json.DataSelection, Recorded().ForgetDataAsync),
                 ("GET", ["x-data", "backups"]) => await data.ListBackupsAsync(query["unitName"].FirstOrDefault(), cancel),
                 ("POST", ["x-data", "runs"]) => await WithBodyAsync(http, json.DataRequest, Recorded().BeginDataRunAsync),
-                ("POST", ["x-data", "runs", var unit, "abort"]) =>
-                    await WithoutBodyAsync(http, () => Recorded().AbortDataRunAsync(unit, cancel)),
+                ("POST", ["x-data", "runs", var unit, "abort"]) => await Recorded().AbortDataRunAsync(unit, cancel),
                 ("GET", ["x-secrets"]) => await secrets.ListSecretsAsync(cancel),
                 ("POST", ["x-secrets"]) => await WithBodyAsync(http, json.SecretsRequest, Recorded().SetSecretsAsync),
                 ("POST", ["x-secrets", var name]) =>
                     await WithBodyAsync(http, json.SecretValue, (value, stop) => Recorded().StoreSecretAsync(name, value, stop)),
-                ("DELETE", ["x-secrets", var name]) => await WithoutBodyAsync(http, () => Recorded().RemoveSecretAsync(name, cancel)),
+                ("DELETE", ["x-secrets", var name]) => await Recorded().RemoveSecretAsync(name, cancel),
                 ("PUT", ["x-alerts"]) => await WithBodyAsync(http, json.AlertRequest, (request, _) => EnableAlertsAsync(http, request)),
-                ("DELETE", ["x-alerts"]) => await WithoutBodyAsync(http, () => DisableAlertsAsync(http)),
+                ("DELETE", ["x-alerts"]) => await DisableAlertsAsync(http),
                 _ => new Refusal(
                     StatusCodes.Status405MethodNotAllowed, "this resource has no such method: see docs/reference/fleet-api.md"),
             };
-            await (answer is Refusal refusal
-                ? ApiReply.RefuseAsync(http, refusal.Status, refusal.Message)
-                : ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, JsonSerializer.SerializeToUtf8Bytes(answer, answer.GetType(), OperationsApiJson.Default)));
+            await WriteAsync(http, answer);
         }
         catch (FleetApiException refused)
         {
@@ -92,6 +89,28 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 : await Recorded().BeginAsync(request, stop);
 
         RecordedOperations Recorded() => new(registry, operations, secrets, data, Caller.Of(http));
+    }
+
+    private static Task WriteAsync(HttpContext http, object answer)
+    {
+        if (answer is Refusal refusal)
+        {
+            return ApiReply.RefuseAsync(http, refusal.Status, refusal.Message);
+        }
+
+        if (answer == _noContent)
+        {
+            return ApiReply.WriteStatusAsync(http, StatusCodes.Status204NoContent);
+        }
+
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(answer, answer.GetType(), OperationsApiJson.Default);
+        return ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, json);
+    }
+
+    private static async Task<object> WithoutAnswerAsync(Task change)
+    {
+        await change;
+        return _noContent;
     }
 
     private async Task<AlertReceipt> EnableAlertsAsync(HttpContext http, AlertRequest request)
@@ -130,41 +149,12 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
         bool hasBody = http.Request.HasJsonContentType() && http.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != false;
         if (usual is not null && !hasBody)
         {
-            return await WithoutBodyAsync(http, () => call(usual, http.RequestAborted));
+            return await call(usual, http.RequestAborted);
         }
 
-        var (request, refusal) = await RequestJson.ReadAsync(http, body => Read(body, type) ?? throw new JsonException("it is null"));
+        var (request, refusal) = await RequestJson.ReadAsync(http, body => body.Deserialize(type) ?? throw new JsonException("it is null"));
         return request is null ? refusal! : await call(request, http.RequestAborted);
     }
-
-    /// <summary>Ignores a body, unless it asks for a dry run.</summary>
-    private static async Task<object> WithoutBodyAsync<TAnswer>(HttpContext http, Func<Task<TAnswer>> call)
-        where TAnswer : class
-    {
-        var (reason, _) = await RequestJson.ReadAsync(http, body => AsksForDryRun(body) ? NoDryRun : "");
-        return string.IsNullOrEmpty(reason) ? await call() : new Refusal(StatusCodes.Status400BadRequest, reason);
-    }
-
-    /// <summary>Other unknown members are ignored, but a request for a dry run must never change anything.</summary>
-    private static T? Read<T>(JsonElement body, JsonTypeInfo<T> type)
-    {
-        if (!AsksForDryRun(body) || typeof(T) == typeof(AdmissionRequest))
-        {
-            return body.Deserialize(type);
-        }
-
-        var members = new JsonObject();
-        foreach (var member in body.EnumerateObject())
-        {
-            members[member.Name] = JsonNode.Parse(member.Value.GetRawText());
-        }
-
-        members[DryRun] = type.Properties.Any(known => known.Name == DryRun) ? true : throw new JsonException(NoDryRun);
-        return members.Deserialize(type);
-    }
-
-    private static bool AsksForDryRun(JsonElement body) => body.ValueKind == JsonValueKind.Object && body.EnumerateObject()
-        .Any(member => member is { Name: "dryRun" or DryRun, Value.ValueKind: not JsonValueKind.Null } && member.Value.GetBoolean());
 
     private static int Number(string? text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : 0;
 }

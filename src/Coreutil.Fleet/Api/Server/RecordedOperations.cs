@@ -75,6 +75,13 @@ internal sealed class RecordedOperations(
         return end;
     }
 
+    public async Task<QueuedCommand[]> CancelAsync(Cancellation request, CancellationToken cancel)
+    {
+        var cancelled = await operations.Queue.CancelAsync(request, cancel);
+        Array.ForEach(cancelled, command => caller.Record($"{request.Command} (cancels {command})"));
+        return cancelled;
+    }
+
     public async Task<DeployStatus> AbortAsync(int number, CancellationToken cancel)
     {
         bool hadFailed = registry.Snapshot.Deployments.GetValueOrDefault(number)?.Progress.Failure is not null;

@@ -17,19 +17,16 @@ internal static class RequestJson
     public static async Task<(T? Value, Refusal? Refusal)> ReadAsync<T>(HttpContext http, Func<JsonElement, T> read)
         where T : class
     {
+        var (body, unreadable) = await ReadBytesAsync(http);
+        if (body is null)
+        {
+            return (null, unreadable);
+        }
+
         try
         {
-            if (await ReadBodyAsync(http) is not { } body)
-            {
-                return (null, new(StatusCodes.Status413PayloadTooLarge, $"the body has more than {LargestBody} bytes"));
-            }
-
             using var document = JsonDocument.Parse(body);
             return (read(document.RootElement), null);
-        }
-        catch (BadHttpRequestException broken)
-        {
-            return (null, new(broken.StatusCode, $"unable to read body: {broken.Message}"));
         }
         catch (Exception malformed) when (malformed is JsonException or InvalidOperationException)
         {
@@ -37,7 +34,21 @@ internal static class RequestJson
         }
     }
 
-    private static async Task<ReadOnlyMemory<byte>?> ReadBodyAsync(HttpContext http)
+    public static async Task<(byte[]? Body, Refusal? Refusal)> ReadBytesAsync(HttpContext http)
+    {
+        try
+        {
+            return await ReadBodyAsync(http) is { } body
+                ? (body, null)
+                : (null, new(StatusCodes.Status413PayloadTooLarge, $"the body has more than {LargestBody} bytes"));
+        }
+        catch (BadHttpRequestException broken)
+        {
+            return (null, new(broken.StatusCode, $"unable to read body: {broken.Message}"));
+        }
+    }
+
+    private static async Task<byte[]?> ReadBodyAsync(HttpContext http)
     {
         using var body = new MemoryStream();
         byte[] part = new byte[16 * 1024];

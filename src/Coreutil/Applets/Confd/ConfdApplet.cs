@@ -14,6 +14,7 @@ internal static class ConfdApplet
         Name = "confd",
         Summary = "render configuration files from templates and the keys of a store",
         ManSection = 1,
+        KeepsUmask = true,
         CreateCommand = CreateCommand,
         Style = new ConfdStyle(),
         IsInstalled = true,

@@ -12,6 +12,7 @@ internal static class EtcdctlApplet
         Name = "etcdctl",
         Summary = "read, write and watch the keys of an etcd cluster",
         ManSection = 1,
+        KeepsUmask = true,
         CreateCommand = CreateCommand,
         Style = new EtcdctlStyle("etcdctl", "2.3.8"),
         IsInstalled = true,

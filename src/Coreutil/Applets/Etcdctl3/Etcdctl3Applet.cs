@@ -16,6 +16,7 @@ internal static class Etcdctl3Applet
         Name = Name,
         Summary = "use, back up and copy an etcd cluster through its v3 API",
         ManSection = 1,
+        KeepsUmask = true,
         CreateCommand = CreateCommand,
         Style = new Etcdctl3Style(),
         IsInstalled = true,

@@ -1,3 +1,4 @@
+using System.IO.Pipes;
 using Coreutil.Fleet.Api;
 using Coreutil.Tests.Fleet;
 using Coreutil.Tests.Fleet.Simulation.Applications;
@@ -31,6 +32,20 @@ public sealed class CommandUsageTests
         Assert.Equal(code, await new FakeFleetApi().TypeAsync(line, screen.Context, TestContext.Current.CancellationToken));
 
         screen.Error.Says(words);
+    }
+
+    [Fact]
+    public async Task An_empty_pipe_is_no_secret()
+    {
+        var screen = new Screen();
+        using var pipe = new AnonymousPipeServerStream(PipeDirection.Out);
+        using var reader = pipe.ClientSafePipeHandle;
+        string path = $"/dev/fd/{pipe.GetClientHandleAsString()}";
+        pipe.SafePipeHandle.Close();
+
+        Assert.Equal(1, await new FakeFleetApi().TypeAsync($"secret set pw {path}", screen.Context, TestContext.Current.CancellationToken));
+
+        screen.Error.Says("is empty");
     }
 
     [Fact]

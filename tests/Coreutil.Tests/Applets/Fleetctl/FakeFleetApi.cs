@@ -6,6 +6,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Uploads;
+using Coreutil.Tests.Applets.Fleetctl.Operations;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -36,11 +37,10 @@ internal sealed class FakeFleetApi : IFleetApi, IInspectionApi
     public void Add(string name, string desiredState, string text) =>
         _units[name] = Entry(name, desiredState, ((UnitFileResult.Parsed)UnitFileParser.Parse(text)).File.Options);
 
-    public IOperationsApi Operations
-    {
-        get => field ?? throw new NotSupportedException("tests of operations use a real engine");
-        set;
-    }
+    public IOperationsApi Operations { get; set; } = new ScriptedOperations();
+
+    public IQueueApi Queue { get; } =
+        new CommandQueue(null!, _ => Task.FromResult(RegistrySnapshot.Empty), TimeProvider.System, requester: default);
 
     public IFilesApi? Files { get; init; }
 

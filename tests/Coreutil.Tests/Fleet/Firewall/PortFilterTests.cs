@@ -156,6 +156,20 @@ public sealed partial class PortFilterTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_new_fleetd_keeps_the_port_of_a_container_closed_that_has_outlived_its_unit()
+    {
+        string text = TextOf("/usr/bin/docker run --name db -p 5432 pg", 5432);
+        _container = new("db", "running", Health: null, Restarts: 0, [new("0.0.0.0", 49153, 5432, "tcp")]);
+        var first = await StartAsync(_on);
+        await first.CloseAsync("db.service", _units.Recognise("db.service", text), _stop.Token);
+        first.Keep(_units.Current);
+
+        await CloseAsync(await StartAsync(_on), 6379);
+
+        Assert.Matches("set ports .*{ 6379, 49153 }", _nft.Table);
+    }
+
+    [Fact]
     public async Task An_unhealthy_container_with_another_port_for_IPv6_has_each_closed_in_its_family()
     {
         var unit = _units.Recognise("db.service", TextOf("/usr/bin/docker run --name db -p 5432 -p 81 pg", 5432));

@@ -61,6 +61,18 @@ public sealed class EngineUsesTests
     }
 
     [Fact]
+    public void A_released_image_stays_if_a_unit_asks_for_it_first()
+    {
+        var present = new EngineContent([], ["web:1", "db:1"], []);
+        _uses.Note(present.Images);
+
+        _uses.Release(present.Images);
+        _uses.Note(["db:1"]);
+
+        Assert.Equal(["web:1"], _uses.FindSurplus(present).Images);
+    }
+
+    [Fact]
     public void A_name_that_returns_does_not_inherit_its_age()
     {
         var present = new EngineContent(["web"], [], []);

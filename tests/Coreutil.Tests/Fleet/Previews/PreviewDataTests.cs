@@ -1,4 +1,6 @@
+using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Previews;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -145,6 +147,43 @@ public sealed class PreviewDataTests : IDisposable
         await EndAsync();
 
         Assert.True(Path.Exists(Data));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Restored_files_go_with_the_preview_and_so_do_those_that_were_set_aside(bool wasLoaded)
+    {
+        await (wasLoaded ? LoadAsync("pr.service", Own, "first") : WriteAsync("first", hasEnded: false));
+
+        await RestoreAsync();
+        await RestoreAsync();
+        await EndAsync();
+
+        Assert.False(Path.Exists(Data) || Path.Exists(FileTools.SideOf(Data)));
+    }
+
+    [Fact]
+    public async Task A_restore_claims_no_directory_from_before()
+    {
+        Directory.CreateDirectory(Data);
+        await LoadAsync("pr.service", Own, "first");
+
+        await RestoreAsync();
+        await EndAsync();
+
+        Assert.True(Path.Exists(Data));
+        Assert.Single(FileTools.ListAside(Data));
+    }
+
+    private async Task RestoreAsync()
+    {
+        var task = new DataTask("1", DataAction.Download, "pr.service", ["state:apps/pr"]) { Preview = "first" };
+        await Machine.ClaimRestoredAsync(task, CancellationToken.None);
+        Directory.CreateDirectory(Installing.StagedOf(Data));
+        await Machine.ClaimRestoredAsync(task with { Action = DataAction.Install }, CancellationToken.None);
+        Directory.Move(Data, $"{FileTools.SideOf(Data)}/{FileTools.AsidePrefix}{Guid.NewGuid():N}");
+        Directory.Move(Installing.StagedOf(Data), Data);
     }
 
     private async Task LoadAsync(string unit, string text, string? preview)

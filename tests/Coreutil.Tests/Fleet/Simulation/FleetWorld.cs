@@ -47,6 +47,7 @@ internal sealed class FleetWorld
     private readonly Dictionary<(string Machine, string Unit), (string Text, TimeSpan Deadline)> _lateStarts = [];
     private readonly HashSet<string> _startedTexts = [];
     private readonly ForgottenCopies _forgotten = new();
+    private Task _operation = Task.CompletedTask;
     private SimulationFailure? _failure;
     private TimeSpan _lastStep;
     private TimeSpan _storeSince;
@@ -177,7 +178,7 @@ internal sealed class FleetWorld
         var operations = new RegistryOperations(_user, _ => Task.FromResult(_store.ReadRegistry(_paths)), _time);
         int choice = _random.Next(4);
         Note($"user begins operation {choice}");
-        Task begun = choice switch
+        _operation = choice switch
         {
             0 => operations.DrainAsync(_machines[_random.Next(_machines.Count)].Id, StopLimits.Default, CancellationToken.None),
             1 => operations.UndrainAsync(_machines[_random.Next(_machines.Count)].Id, CancellationToken.None),
@@ -185,7 +186,6 @@ internal sealed class FleetWorld
             _ => operations.DeployAsync(
                 new([.. _wanted.Keys.Select(unit => new DeployFile(unit, NewText()))], new(1, 1, TimeSpan.FromSeconds(3), TimeSpan.FromMinutes(1))), CancellationToken.None),
         };
-        Assert.True(begun.IsCompletedSuccessfully || begun.Exception?.InnerException is FleetApiException, begun.Exception?.ToString());
     }
 
     private void Want(string unit, TargetState target, string text)
@@ -527,6 +527,8 @@ internal sealed class FleetWorld
     private void Do(Action work)
     {
         _thread.Run(work);
+        var failure = _operation.Exception;
+        Assert.True(_operation.IsCompletedSuccessfully || failure?.InnerException is FleetApiException, failure?.ToString());
         Check();
         if (_thread.Stray is { } stray)
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
@@ -27,6 +28,7 @@ internal sealed class SimulatedMachine
     private Task[] _parts = [];
     private Task _watching = Task.CompletedTask;
     private int _boot;
+    private bool _hasPreviewLoop;
 
     public SimulatedMachine(FleetPlan plan, int number, FakeKeys store, SteppedTime time, SeededRandom random, string directory, ILogger log, Action<SimulatedMachine, string> onStop)
     {
@@ -163,6 +165,23 @@ internal sealed class SimulatedMachine
             });
         _watching = _fleetd.WatchAsync(_stopWatches.Token);
         _parts = _fleetd.Run(_stopLoops.Token);
+        if (_hasPreviewLoop)
+        {
+            RunPreviewLoop();
+        }
+    }
+
+    /// <summary>Adds the loop that ends previews to this fleetd and the later ones. Most tests have none, and save its passes.</summary>
+    public void RunPreviewLoop()
+    {
+        _hasPreviewLoop = true;
+        if (_fleetd is { } fleetd)
+        {
+            string notes = Path.Combine(_config.StateDirectory, "deadlines");
+            var deadlines = new PreviewDeadlines(fleetd.Registry, Link, new(_config.EtcdKeyPrefix), notes, _clock);
+            var loop = new PreviewLoop(fleetd.Registry, deadlines, () => fleetd.Metrics.Current.LeaderSince > 0, _ => { }, _clock);
+            _parts = [.. _parts, loop.RunAsync(_stopLoops.Token)];
+        }
     }
 
     /// <summary>Kills fleetd. The requests that it has sent still arrive.</summary>

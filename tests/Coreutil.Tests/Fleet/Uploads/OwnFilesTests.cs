@@ -50,6 +50,20 @@ public sealed class OwnFilesTests : IDisposable
     }
 
     [Fact]
+    public async Task The_last_push_of_a_preview_gives_way_before_the_history_of_production()
+    {
+        await StoreAsync("v1", "v2");
+        _time.Advance(OwnFiles.Hold);
+        await StoreAsync("p1");
+        _uses = new([SumOf("v2")], [SumOf("v1"), SumOf("p1")]) { OfPreviews = [SumOf("p1")] };
+        _time.Advance(TimeSpan.FromMinutes(1));
+
+        await StoreAsync("p2");
+
+        Assert.Equal(["p2", "v1", "v2"], Contents);
+    }
+
+    [Fact]
     public async Task A_file_that_a_deployment_has_just_asked_for_does_not_give_way()
     {
         await StoreAsync("v1", "v2", "v3");

@@ -9,6 +9,7 @@ public sealed class UnitTableTests
 {
     private readonly Dictionary<string, UnitDefinition> _files = [];
     private readonly List<string> _taken = [];
+    private readonly List<string> _refusals = [];
     private readonly JobQueue _jobs;
     private readonly UnitTable _units;
 
@@ -16,7 +17,20 @@ public sealed class UnitTableTests
     {
         var index = new DependencyIndex();
         _jobs = new(index, _ => { }, _ => { }, _ => { }, (_, _, _) => { });
-        _units = new(index, _jobs, _files.GetValueOrDefault, (_, definition) => definition is null ? null : new PassiveUnit(definition, TimeProvider.System), unit => _taken.Add(unit.Name));
+        _units = new(index, _jobs, _files.GetValueOrDefault, (_, definition) => definition is null ? null : new PassiveUnit(definition, TimeProvider.System), unit => _taken.Add(unit.Name))
+        {
+            OnRefused = (name, reason) => _refusals.Add($"{name}: {reason}"),
+        };
+    }
+
+    [Fact]
+    public void A_refused_job_that_nobody_waits_for_is_reported()
+    {
+        Write("a", new() { Requires = ["b"] });
+
+        _units.EnqueueAll(["a"], JobKind.Start);
+
+        Assert.Equal(["a: Failed to enqueue start job, ignoring: Unit b not found."], _refusals);
     }
 
     [Fact]

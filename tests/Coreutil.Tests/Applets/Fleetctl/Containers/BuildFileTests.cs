@@ -54,6 +54,38 @@ public sealed class BuildFileTests : IDisposable
     }
 
     [Theory]
+    [InlineData("COPY . .", "", "**/.env **/.git")]
+    [InlineData("copy --chown=1 [\"./\", \"/app\"]", ".git\r\n", "**/.env")]
+    [InlineData("RUN --mount=target=/src make", "*\n!src", "")]
+    [InlineData("COPY . .", "**/.env\n**/.git", "")]
+    [InlineData("COPY . .", ".git\n!.env", "")]
+    [InlineData("COPY src /src\nCOPY --from=first . .", "", "")]
+    [InlineData("COPY src \\\n  .env /app/", "", "**/.env")]
+    public async Task A_build_warns_of_the_private_files_that_can_reach_its_image(string instructions, string ignored, string lines)
+    {
+        Directory.CreateDirectory($"{_project}/.git");
+        await File.WriteAllTextAsync($"{_project}/.env", "");
+        await File.WriteAllTextAsync($"{_project}/.env.example", "");
+        await File.WriteAllTextAsync($"{_project}/Dockerfile", $"FROM base\n{instructions}\n");
+        await File.WriteAllTextAsync($"{_project}/.dockerignore", ignored);
+
+        await CheckAsync("File=../Dockerfile");
+
+        Assert.Equal(lines, string.Join(' ', _screen.Error.Split('\n').Where(line => line.StartsWith("**/", StringComparison.Ordinal))));
+    }
+
+    [Theory]
+    [InlineData("SHA=${GIT_SHA}", true)]
+    [InlineData("SHA=$GIT_SHA", true)]
+    [InlineData("PRICE=$$five", false)]
+    public async Task A_build_warns_that_a_variable_in_an_argument_stays_text(string argument, bool warns)
+    {
+        await CheckAsync($"File=../Dockerfile\nBuildArg={argument}");
+
+        Assert.Equal(warns, _screen.Error.Contains("stays text", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("**/fleet-secrets", true)]
     [InlineData("units/\r\n", true)]
     [InlineData("*\n!src", true)]
@@ -64,11 +96,15 @@ public sealed class BuildFileTests : IDisposable
     {
         await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{_project}/units/fleet-secrets")}/db.env", "");
         await File.WriteAllTextAsync($"{_project}/.dockerignore", ignored);
-        var build = new ImageBuild(await LoadAsync($"{Head}File=../Dockerfile\nBuildArg=UNSET"), cluster: null, _screen.Context);
+        var file = await LoadAsync($"{Head}File=../Dockerfile\nBuildArg=UNSET");
         var stopped = new EngineClient(ContainerEngine.Podman, ["false"]);
-        var failing = new EngineClient(ContainerEngine.Docker, ["sh", "-c", "echo $0 $1; [ $0 = version ]"]);
+        var failing = new EngineClient(ContainerEngine.Docker, ["sh", "-c", "echo $0 $1; [ $0 != build ]"]);
 
-        await Assert.ThrowsAnyAsync<IOException>(() => build.RunAsync(ImageName.Parse("web")!, "arm64", [stopped, failing], default));
+        await Assert.ThrowsAnyAsync<IOException>(async () =>
+        {
+            var build = await ImageBuild.CheckAsync(file, [stopped, failing], cluster: null, _screen.Context, default);
+            await build.RunAsync(ImageName.Parse("web")!, "arm64", default);
+        });
 
         Assert.Equal(builds, _screen.Error.Contains("build --platform=linux/arm64", StringComparison.Ordinal));
         Assert.Equal(builds, _screen.Error.Contains("is built without UNSET", StringComparison.Ordinal));
@@ -97,6 +133,9 @@ public sealed class BuildFileTests : IDisposable
         Assert.Equal(new(0, "", ""), await ProgramRun.OfAsync($"unitctl verify --app shop {files}"));
         (await ProgramRun.OfAsync($"unitctl verify {_project}/units/web.build")).Error.Says("is no unit: name the .container file");
     }
+
+    private async Task CheckAsync(string settings) => await ImageBuild.CheckAsync(
+        await LoadAsync(Head + settings), [new(ContainerEngine.Docker, ["true"])], cluster: null, _screen.Context, default);
 
     private string ArgumentsOf(BuildFile file) =>
         string.Join('|', file.FlagsFor(ContainerEngine.Docker).Append(file.Context)).Replace(_project, "P", StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
@@ -39,6 +40,8 @@ internal sealed class ScriptedOperations : IOperationsApi
     public Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel) => throw new NotSupportedException();
 
     public Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) => throw new NotSupportedException();
+
+    public Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel) => Task.FromResult<Shortfall[]>([]);
 
     public Task<ClusterEvent[]> ListChangesAsync(CancellationToken cancel) => throw new NotSupportedException();
 

@@ -26,8 +26,10 @@ public sealed class LostUnitsTests : IDisposable
     {
         _fleet.LoseSecond();
 
-        Says("cache.service has no backups", _fleet.Type(before, $"data restore --lost{options}"));
-        _fleet.Type($"data restore --lost{options}", "data use --empty cache");
+        _fleet.Type(before);
+        _fleet.Fails($"data restore --lost{options}", "cache.service has no backups");
+        _fleet.Fails($"data restore --lost{options}", "cache.service has no backups");
+        _fleet.Type("data use --empty cache");
 
         Assert.Equal(["db.service", "album.service"], Installed);
         Assert.All(_fleet.Vault.Tasks.Where(task => task.Action == DataAction.Download), task => Assert.True(task.Bounds.IsGuarded));
@@ -57,7 +59,7 @@ public sealed class LostUnitsTests : IDisposable
         _fleet.Type($"start {_fleet.Write("box.service", Service("Backup=none\nMachineOf=cache.service", "box"))}");
         _fleet.LoseSecond();
 
-        string[] lines = _fleet.Type("data restore --lost --force m2").Split('\n');
+        string[] lines = _fleet.Fleetctl("data restore --lost --force m2").Text.Split('\n');
         _fleet.Type([.. lines.SelectMany(line => line.Split("its data: fleetctl ").Skip(1))]);
 
         _fleet.Until(() => _fleet.Runs.Count(run => run.Machine != "m2") == 4);

@@ -58,7 +58,11 @@ internal sealed class SimulatedFleetctl
             Environment = [],
             Time = _cluster.Time,
         };
-        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync) { Key = SimulatedMachine.ClusterKey, Files = files };
+        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync, _cluster.Machines[0].Etcd)
+        {
+            Key = SimulatedMachine.ClusterKey,
+            Files = files,
+        };
         var parsed = FleetctlApplet.CreateCommand(new(context) { Api = api }).Parse(arguments);
         try
         {

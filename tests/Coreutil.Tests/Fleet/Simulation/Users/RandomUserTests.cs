@@ -36,7 +36,6 @@ public sealed class RandomUserTests(ITestOutputHelper output)
         ["setup"] = "needs real hosts",
         ["apps"] = "only reads",
         ["x-complete"] = "only reads",
-        ["reboot"] = "needs hosts that come back by themselves, which RebootTests has",
         ["CheckPrimary="] = "needs a program that promotes its standbys, which ReplicatedFleet has",
         ["CredentialVersion="] = "fleet writes it",
         ["Fetch="] = "needs a server or members with files, which RetriesWorld and UploadsWorld have",

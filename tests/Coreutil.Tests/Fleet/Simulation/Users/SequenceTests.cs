@@ -251,7 +251,7 @@ public sealed class SequenceTests : IDisposable
         Type(Deploy(("report", Text("report")), (name, text)), "unload shop-report");
         Type(Deploy(("report", Text("daemon"))));
 
-        Type(isRollback ? "rollback --app shop" : Deploy(("report", Text("report")), (name, text)));
+        _fleet.Expect(1, isRollback ? "rollback --app shop" : Deploy(("report", Text("report")), (name, text))).Says("can start nothing");
         Assert.Equal(TargetState.Inactive, _fleet.Registry.Jobs["shop-report.service"].TargetState);
 
         Type("load shop-report");

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Overview;
 using Coreutil.Tests.Fleet.Simulation.Apps;
 using Coreutil.Tests.Fleet.Simulation.Data;
 using Coreutil.Tests.Fleet.Simulation.Operations;
@@ -14,6 +15,7 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
     private readonly Dictionary<SimulatedUnit, int> _running = [];
     private readonly RandomUser _user;
     private readonly SimulatedVault _vault;
+    private bool _hasPreviewLoop;
 
     private UserWorld(SimulatedCluster cluster, bool isAlone)
         : base(cluster)
@@ -25,6 +27,8 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
         {
             machine.Metadata = machine.Id == Machines[^1] ? machine.Metadata : machine.Metadata.Add("disk", "ssd");
             machine.Vault = _vault;
+            machine.Etcd = new(_ => Task.FromResult(EtcdHealth.Of(cluster.Machines.Select(DescribeMember))), cluster.Time);
+            machine.Reboot = _ => BeginReboot(machine);
             machine.Host.Poison = "/bin/broken";
             machine.Host.OnRun = unit => NoteStart(machine, unit);
             machine.Host.OnEnd = unit => NoteEnd(unit, ProgramState.Ended);
@@ -41,6 +45,8 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
 
     public bool HasContainers => true;
 
+    public bool CanReboot => true;
+
     public static UserSession Run(int seed, Mistake mistake = Mistake.None, List<string>? trace = null, bool isAlone = false)
     {
         UserWorld? world = null;
@@ -55,6 +61,12 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
 
     public async Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout)
     {
+        if (line.Has("--expire") && !_hasPreviewLoop)
+        {
+            _hasPreviewLoop = true;
+            Array.ForEach(Cluster.Machines, machine => machine.RunPreviewLoop());
+        }
+
         var command = new SimulatedFleetctl(Cluster, line);
         using var timer = Cluster.Time.CreateTimer(_ => command.Interrupt(), null, timeout, Timeout.InfiniteTimeSpan);
         return (await command.Ended, command.Output);
@@ -101,6 +113,26 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
         Array.ForEach(Cluster.Machines, machine => machine.Start());
         await PauseAsync(TimeSpan.FromSeconds(15));
         await _user.RunAsync(Moves);
+    }
+
+    private static MemberRow DescribeMember(SimulatedMachine machine) =>
+        new(machine.Id, machine.Id, machine.Id, machine.Id, machine.HasFleetd ? MemberRow.Healthy : MemberRow.Unhealthy, "");
+
+    private Task BeginReboot(SimulatedMachine machine)
+    {
+        _ = RebootAsync();
+        return Task.CompletedTask;
+
+        async Task RebootAsync()
+        {
+            machine.Host.IsHostStopping = true;
+            await PauseAsync(TimeSpan.FromSeconds(1));
+            await machine.StopAsync();
+            machine.LosePower();
+            await PauseAsync(TimeSpan.FromSeconds(10));
+            machine.Host.IsHostStopping = false;
+            machine.Start();
+        }
     }
 
     private void NoteStart(SimulatedMachine machine, SimulatedUnit unit)

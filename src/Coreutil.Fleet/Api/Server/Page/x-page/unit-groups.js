@@ -1,6 +1,6 @@
 // Divides the units into groups: those in trouble, those of each application, and the rest.
 // Trouble has a group of its own, because the healthy units of one application would push the trouble of the next off the page.
-import { compare, count, number, toneOf } from './format.js';
+import { compare, count, number, time, toneOf } from './format.js';
 
 const isLeaving = unit => !unit.wanted && ['stopping', 'unready'].includes(unit.state);
 const isInTrouble = unit => ['bad', 'busy'].includes(toneOf(unit.state)) && !unit.isChanging && !isLeaving(unit);
@@ -8,6 +8,11 @@ const isInTrouble = unit => ['bad', 'busy'].includes(toneOf(unit.state)) && !uni
 function troubleGroup(units) {
   const style = units.some(unit => toneOf(unit.state) === 'bad') ? 'bad' : 'busy';
   return { title: 'Needs attention', style, summary: count(units.length, 'unit'), units };
+}
+
+function deadlineOf({ isOfPreview, expires }) {
+  if (!isOfPreview) return '';
+  return expires ? `preview until ${time(expires)}` : 'preview with a suspended deadline';
 }
 
 function appGroup(app, all) {
@@ -18,7 +23,7 @@ function appGroup(app, all) {
     app,
     title: app || 'Without an application',
     style: troubled ? 'busy' : '',
-    summary: troubled ? `${running}, ${number(troubled)} listed above` : running,
+    summary: [running, troubled && `${number(troubled)} listed above`, deadlineOf(all[0])].filter(Boolean).join(', '),
     hasTrouble: troubled > 0,
     units: all.filter(unit => !isInTrouble(unit)),
   };

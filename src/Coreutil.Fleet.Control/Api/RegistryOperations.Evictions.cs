@@ -1,0 +1,92 @@
+using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
+using Coreutil.Units.Files;
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api;
+
+// Ends the previews that would fail or hold up a permanent application or a drain.
+public sealed partial class RegistryOperations
+{
+    private static string DescribePlanned(Evicted one) => $"the preview {one.Preview.App} would end, because {one.Eviction.Cause}";
+
+    /// <summary>Files without an application end no preview, because their user may only have forgotten its name.</summary>
+    private Evicted[] FindInWayOfDeployment(DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner)
+    {
+        if (request is not { App: not null, Secret: null } || planner.Intent.IsOfPreview)
+        {
+            return [];
+        }
+
+        return new PreviewEvictions(request.App, planner.Snapshot, FindUnplaced).Find(planner.Scope.Proposal.Changed);
+
+        string[] FindUnplaced(RegistrySnapshot snapshot)
+        {
+            var trial = new DeploymentPlanner(request, given, secrets: [], snapshot);
+            var proposal = trial.Scope.Proposal;
+            trial.Plan(AdmissionRules.Judge(proposal), time.GetUtcNow(), by: null);
+            var placed = Forecast.Settle(ClusterState.Of(snapshot) with { Jobs = proposal.UnitsAfter });
+            return [.. placed.Jobs.Values.Where(job => job.App == request.App && LacksMachine(job)).Select(job => job.Name)];
+        }
+
+        static bool LacksMachine(Job job) => job.NeedsMachine && !UnitName.IsTemplate(job.Name);
+    }
+
+    private static Evicted[] FindInWayOfDrain(string[] machineIds, StopLimits limits, RegistrySnapshot snapshot)
+    {
+        return new PreviewEvictions(app: null, snapshot, FindStaying).Find(newUnits: []);
+
+        string[] FindStaying(RegistrySnapshot trial) =>
+            [.. PlanDrain(ClusterState.Of(trial), machineIds, most: 0, limits).Stays.Where(one => !one.IsMeant).Select(one => one.Unit)];
+    }
+
+    /// <summary>The command waits until the previews are removed, so that its units find none of their files.</summary>
+    /// <param name="app">Null for a drain.</param>
+    /// <exception cref="FleetApiException">The command must wait.</exception>
+    private async Task EvictAsync(Evicted[] evicted, string? app, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        // The command has its own ticket at this time, so the end needs another one.
+        var other = new RegistryOperations(registry, read, time) { Requester = new(Requester.Name) };
+        foreach (var (preview, eviction) in evicted.Where(one => one.Preview.IsActive))
+        {
+            await other.Queue.CancelAsync(new(new(preview.App), "command that needs the place of this preview"), cancel);
+            if ((await read(cancel)).OpenDeployments.FirstOrDefault(one => one.Plan.App == preview.App) is { } running)
+            {
+                await AbortGuestAsync(running.Number, app, cancel);
+                continue;
+            }
+
+            await other.BeginEndAsync(preview, cancel, eviction);
+            RecordSideEffect($"destroy --app {preview.App}, because {eviction.Cause}");
+        }
+
+        var ending = snapshot.Previews.Values.Where(one => one is { IsRemoved: false, Eviction: { } eviction } && eviction.For == app);
+        if (evicted.Concat(ending.Select(one => new Evicted(one, one.Eviction!))).ToArray() is [var first, ..] all)
+        {
+            var reasons = all.DistinctBy(one => one.Preview.Id)
+                .Select(one => $"The preview {one.Preview.App} ends, because {one.Eviction.Cause}.");
+            throw Busy(EndOf(first.Preview) with { Reason = string.Join(' ', reasons) });
+        }
+    }
+
+    /// <summary>Aborts a deployment for which a permanent application or a drain would wait, if it is that of another preview.</summary>
+    private async Task AbortGuestAsync(int number, string? app, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        var deployment = Find(snapshot, number);
+        bool isOfGuest = deployment.Plan.App != app && snapshot.FindPreview(deployment.Plan.App) is not null;
+        if (!isOfGuest || deployment.Progress is not { Phase: OperationPhase.Running, IsCommitted: false })
+        {
+            return;
+        }
+
+        var reason = OperationReason.Aborted with { Text = $"it has given way to {app ?? "a permanent unit"}" };
+        if (await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, deployment.Progress.Fail(reason), cancel)) > 0)
+        {
+            RecordSideEffect($"rollback {number} (abort)");
+        }
+    }
+}

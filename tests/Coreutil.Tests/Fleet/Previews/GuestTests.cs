@@ -1,0 +1,173 @@
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Tests.Fleet.Simulation;
+using Coreutil.Tests.Fleet.Simulation.Applications;
+using Coreutil.Tests.Fleet.Simulation.Apps;
+using Coreutil.Tests.Fleet.Simulation.Reservations;
+using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
+
+namespace Coreutil.Tests.Fleet.Previews;
+
+// docs/reference/previews.md, "What it shares with production" and "It gives way".
+public sealed class GuestTests : IDisposable
+{
+    private const string Site = "Port=auto\nRoute=http://shop.test";
+
+    private readonly ScriptedFleet _fleet = new();
+
+    public GuestTests()
+    {
+        _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.RunPreviewLoop()));
+        _fleet.SetSecret("key", "one");
+    }
+
+    private bool HasPreview => _fleet.Registry.FindPreview("pr") is { IsActive: true };
+
+    public void Dispose() => _fleet.Dispose();
+
+    [Theory]
+    [InlineData("Connect=shop-db:15432", "", "service", "shop-db")]
+    [InlineData("Credential=key", "", "secret", "key")]
+    [InlineData("Port=auto\nRoute=http://pr.shop.test", "", "host", "*.shop.test")]
+    [InlineData("", "CacheDirectory=pages\n", "directory", "/var/cache/pages")]
+    public void Sharing_that_does_no_certain_harm_is_a_warning_unless_the_preview_is_isolated(
+        string demands, string settings, string kind, string name)
+    {
+        StartProduction();
+        string deploy = Preview(Text("v9", demands, settings));
+        string sentence = $"pr-web.service shares the {kind} {name} with the permanent application shop, so ";
+
+        _fleet.Expect(1, $"{deploy} --isolated").Says(sentence);
+        Assert.False(HasPreview);
+        _fleet.Type($"{deploy} --strict").Says($"WARNING: {sentence}");
+
+        Assert.DoesNotContain(" shares ", _fleet.Type($"{deploy} --isolated --share {name}"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Port=auto\nRoute=http://shop.test/checkout", "", "it takes the visitors of shop.test/checkout", "shop.test")]
+    [InlineData("", "RuntimeDirectory=site\n", "each of its stops deletes the files there", "/run/site")]
+    public void Certain_harm_is_refused_until_it_is_stated(string demands, string settings, string risk, string name)
+    {
+        StartProduction();
+        string deploy = Preview(Text("v9", demands, settings));
+
+        _fleet.Expect(1, deploy).Says($"{risk}: give the preview its own, or add --share {name}");
+        _fleet.Expect(1, $"{deploy} --share other").Says(risk);
+        Assert.DoesNotContain("pr-web", _fleet.Running, StringComparison.Ordinal);
+
+        _fleet.Type($"{deploy} --share {name}");
+        _fleet.Type(Preview(Text("v10", demands, settings)));
+    }
+
+    [Fact]
+    public void A_lower_command_cannot_give_a_preview_the_visitors_either()
+    {
+        StartProduction();
+        _fleet.Type(Preview(Text("v9")));
+        string file = _fleet.Write("pr-web.service", Text("v9", "Port=auto\nRoute=http://shop.test/checkout"));
+
+        _fleet.Expect(1, $"start --replace {file}").Says("takes the visitors");
+    }
+
+    [Theory]
+    [InlineData("--share key")]
+    [InlineData("--isolated")]
+    public void The_options_need_a_preview(string option) =>
+        _fleet.Expect(1, $"{_fleet.Deploy("shop", ("web", Text("v1")))} {option}").Says("add --app and --expire");
+
+    [Theory]
+    [InlineData(Site, "", "it has a route")]
+    [InlineData("", "RuntimeDirectory=site\n", "it has a directory")]
+    [InlineData("Memory=700M\nMachineID=m1", "", "no machine fits")]
+    public void A_preview_that_has_what_production_needs_ends(string demands, string settings, string cause)
+    {
+        _fleet.Type(Preview(Text("v9", demands, settings)));
+        _fleet.Type($"{_fleet.Deploy("other", ("web", Text("v9")))} --expire 1h");
+        string deploy = _fleet.Deploy("shop", ("web", Text("v1", demands, settings)));
+
+        _fleet.Type($"{deploy} --dry-run").Says($"the preview pr would end, because {cause}");
+        Assert.True(HasPreview);
+        _fleet.Type(deploy).Says($"The preview pr ends, because {cause}");
+
+        Assert.Equal("other-web=v9 shop-web=v1", _fleet.Programs());
+    }
+
+    [Fact]
+    public void A_deployment_that_fails_without_the_preview_too_ends_none()
+    {
+        _fleet.Type(Preview(Text("v9", Site)));
+
+        _fleet.Expect(1, _fleet.Deploy("shop", ("web", Text("v1", $"{Site}\nCredential=missing"))));
+
+        Assert.True(HasPreview);
+    }
+
+    [Fact]
+    public void A_preview_ends_no_other_preview()
+    {
+        _fleet.Type(Preview(Text("v9", Site)));
+
+        _fleet.Expect(1, $"{_fleet.Deploy("other", ("web", Text("v9", Site)))} --expire 1h");
+
+        Assert.True(HasPreview);
+    }
+
+    [Fact]
+    public void A_preview_that_cannot_restart_keeps_no_secret_from_production()
+    {
+        StartProduction();
+        _fleet.Hold(Preview(Text("v9", "Credential=key")));
+
+        _fleet.Proceeds($"secret set key {_fleet.Write("value", "two")}");
+
+        Assert.Equal("two", Assert.Single(_fleet.Find("shop-web")!.Credentials).Value);
+    }
+
+    [Fact]
+    public void A_preview_gets_a_new_secret_after_production_and_keeps_its_deadline()
+    {
+        StartProduction();
+        _fleet.Type(Preview(Text("v9", "Credential=key")));
+        var deadline = _fleet.Registry.FindPreview("pr")!.Deadline;
+
+        _fleet.SetSecret("key", "two").Says("The preview pr follows");
+        _fleet.Until(() => _fleet.Find("pr-web")?.Credentials.Values.FirstOrDefault() == "two");
+        _fleet.Pass(30);
+
+        Assert.Equal((deadline, OperationPhase.Done), (_fleet.Registry.FindPreview("pr")!.Deadline, _fleet.Progress.Phase));
+        Assert.Equal(2, _fleet.RunsOf("pr-web").Length);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("--with-data")]
+    public void The_data_and_the_deployment_of_a_preview_hold_up_no_drain(string option)
+    {
+        _fleet.Type(Preview(Text("v9", "Sticky=strict", "StateDirectory=pr\n")));
+        _fleet.Hold(Preview(Text("v10", "Sticky=strict", "StateDirectory=pr\n")));
+
+        string text = _fleet.Proceeds($"drain {option} {_fleet.MachineOf("pr-web").Id}");
+
+        Assert.DoesNotContain("Backup=", text + _fleet.Fleetctl("status --failover").Text, StringComparison.Ordinal);
+        Assert.True(HasPreview);
+    }
+
+    [Fact]
+    public void A_drain_takes_the_memory_of_previews()
+    {
+        _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", "Memory=700M"))));
+        _fleet.Type($"{_fleet.Deploy("pr", ("web@", Text("v9", "Memory=700M\nInstances=2")))} --expire 1h");
+
+        _fleet.Type($"drain {_fleet.MachineOf("shop-web").Id}").Says("The preview pr ends");
+
+        Assert.Equal("shop-web=v1", _fleet.Programs());
+    }
+
+    private string Preview(string text) => $"{_fleet.Deploy("pr", ("web", text))} --expire 2h";
+
+    private void StartProduction()
+    {
+        string web = Text("v1", $"{Site} http://*.shop.test\nCredential=key", "RuntimeDirectory=site\nCacheDirectory=pages\n");
+        _fleet.Type(_fleet.Deploy("shop", ("db", Text("db", "Port=5432")), ("web", web)));
+    }
+}
