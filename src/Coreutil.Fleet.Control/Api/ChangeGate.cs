@@ -98,6 +98,11 @@ internal sealed class ChangeGate(
     {
         if (blocker is not null && blocker.Ticket?.Attempt is null)
         {
+            if (intent.AbortsGuests)
+            {
+                blocker = await GuestDeployments.AbortAsync(blocker, intent.Deployment?.App, snapshot, registry, cancel);
+            }
+
             throw FleetApiException.Busy(blocker);
         }
 

@@ -25,21 +25,11 @@ public sealed partial class RegistryOperations
         ThrowIfRefused(PreviewRules.WhyMalformed(request), ErrorCode.Invalid);
         var given = await ReadFilesAsync(request.Files, cancel);
         await ReplicateAsync(request.IsDryRun ? [] : given.Values, cancel);
-        bool isOfPreview = false;
-        try
-        {
-            return await PassAsync(request.IsDryRun, Prepare, cancel);
-        }
-        catch (FleetApiException busy) when (busy.Blocker?.Deployment is { } number && !isOfPreview)
-        {
-            await AbortGuestAsync(number, request.App, cancel);
-            throw;
-        }
+        return await PassAsync(request.IsDryRun, Prepare, cancel);
 
         Change<Deployment> Prepare(RegistrySnapshot snapshot)
         {
             var planner = new DeploymentPlanner(request, given, SecretsOf(request, snapshot), snapshot);
-            isOfPreview = planner.Intent.IsOfPreview;
             return new(planner.Intent, limit => CarryOutAsync(request, given, planner, limit));
         }
     }

@@ -55,7 +55,7 @@ public sealed partial class RegistryOperations
             await other.Queue.CancelAsync(new(new(preview.App), "command that needs the place of this preview"), cancel);
             if ((await read(cancel)).OpenDeployments.FirstOrDefault(one => one.Plan.App == preview.App) is { } running)
             {
-                await AbortGuestAsync(running.Number, app, cancel);
+                await GuestDeployments.AbortAsync(running, app, registry, cancel);
                 continue;
             }
 
@@ -69,24 +69,6 @@ public sealed partial class RegistryOperations
             var reasons = all.DistinctBy(one => one.Preview.Id)
                 .Select(one => $"The preview {one.Preview.App} ends, because {one.Eviction.Cause}.");
             throw Busy(EndOf(first.Preview) with { Reason = string.Join(' ', reasons) });
-        }
-    }
-
-    /// <summary>Aborts a deployment for which a permanent application or a drain would wait, if it is that of another preview.</summary>
-    private async Task AbortGuestAsync(int number, string? app, CancellationToken cancel)
-    {
-        var snapshot = await read(cancel);
-        var deployment = Find(snapshot, number);
-        bool isOfGuest = deployment.Plan.App != app && snapshot.FindPreview(deployment.Plan.App) is not null;
-        if (!isOfGuest || deployment.Progress is not { Phase: OperationPhase.Running, IsCommitted: false })
-        {
-            return;
-        }
-
-        var reason = OperationReason.Aborted with { Text = $"it has given way to {app ?? "a permanent unit"}" };
-        if (await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, deployment.Progress.Fail(reason), cancel)) > 0)
-        {
-            RecordSideEffect($"rollback {number} (abort)");
         }
     }
 }

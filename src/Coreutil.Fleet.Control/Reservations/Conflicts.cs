@@ -27,6 +27,9 @@ internal sealed record Intent(string Title, Reservation Needs)
     /// <inheritdoc cref="Ticket.IsOfPreview"/>
     public bool IsOfPreview { get; init; }
 
+    /// <summary>The deployment of a preview gives way to it.</summary>
+    public bool AbortsGuests { get; init; }
+
     public static Intent Of(Proposal units) =>
         For(units.Changed, units.Before, $"a command for {units.Changed.FirstOrDefault()?.Name}", Claims.OfUnits(units)) with
         {

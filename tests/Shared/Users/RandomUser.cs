@@ -20,7 +20,7 @@ internal sealed class RandomUser
         (_cluster, _random) = (cluster, new((ulong)seed));
         Session = new(cluster);
         _makesBackups = seed % 5 == 0;
-        _reboots = seed % 4 == 1 && cluster.CanReboot;
+        _reboots = seed % 3 == 1 && cluster.CanReboot;
         _orders = new(cluster, _random);
         _apps =
         [

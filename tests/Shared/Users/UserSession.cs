@@ -57,6 +57,8 @@ internal sealed class UserSession(IUserCluster cluster)
         {
             _data.Read(output, Sight);
             _data.ReadSharing(order.App == PreviewUser.App ? output : "");
+            var shared = EndpointCheck.Hosts.Where(host => order.App != PreviewUser.App && output.Has($"it takes the visitors of {host}"));
+            Sight = Sight with { SharedHosts = Sight.SharedHosts.Union(shared) };
         }
 
         if (PreviewUser.FindHarm(order, exit, output) is { } harm)

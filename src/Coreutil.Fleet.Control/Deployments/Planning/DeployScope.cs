@@ -157,7 +157,11 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         var wanted = covered.ExceptBy(unwanted, job => job.Name).ToDictionary(job => job.Name);
         var succeeded = renames.Select(rename => rename.Old.Name).Concat(Renames.FindSuperseded(snapshot))
             .SelectMany(name => (string[])[name, Instance.ServiceOf(name)]);
-        var needed = Pruning.FindKept(unwanted, succeeded, snapshot.Jobs.SetItems(wanted));
+
+        // A preview keeps no unit of a permanent application from leaving.
+        var guests = snapshot.Jobs.Values.Where(job => snapshot.FindPreview(order.App) is null && snapshot.IsOfPreview(job));
+        var planned = snapshot.Jobs.RemoveRange(guests.Select(job => job.Name)).SetItems(wanted);
+        var needed = Pruning.FindKept(unwanted, succeeded, planned);
         string[] removable = [.. unwanted.Except(needed.Select(step => step.Unit))];
         if (order.IsPruning)
         {

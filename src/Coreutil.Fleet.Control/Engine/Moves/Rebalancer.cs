@@ -4,6 +4,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine.Moves;
@@ -80,7 +81,12 @@ public sealed class Rebalancer(ClusterState state, StopLimits limits, IEnumerabl
     private bool IsMovable(ImmutableArray<Job> group) =>
         group.All(job => !_moved.Contains(job.Name) && Readiness.IsHealthy(state, job) && !Primaries.Is(state, new(job.Name)))
         && !group.SelectMany(job => DataView.Of(job, state)).Any(view => view.IsKept)
-        && (_planner.WhyFixed(group) ?? _planner.WhyBusy(group)) is null;
+        && (_planner.WhyFixed(group) ?? _planner.WhyBusy(group)) is null
+        && !IsOfDeployingPreview(group);
+
+    /// <summary>A rebalance, and the reboot that ends with one, would otherwise wait for the end of that deployment.</summary>
+    private bool IsOfDeployingPreview(ImmutableArray<Job> group) =>
+        group.All(state.IsOfPreview) && Conflicts.FindHolder(group.Select(job => job.Name), state) is not null;
 
     /// <summary>A global unit that needs a member of the group would stay behind, and down.</summary>
     private bool MayStop(ImmutableArray<Job> group, string from, bool isNow)

@@ -124,6 +124,28 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
+    public void The_deployment_of_a_preview_gives_way_to_a_secret_that_production_has_begun_to_use_since()
+    {
+        _fleet.Hold(Preview(Text("v9", "Credential=key")));
+        StartProduction();
+
+        _fleet.SetSecret("key", "two").Says("its deployment is aborted");
+
+        Assert.Equal("two", Assert.Single(_fleet.Find("shop-web")!.Credentials).Value);
+    }
+
+    [Fact]
+    public void A_preview_keeps_no_service_of_production_from_being_pruned()
+    {
+        StartProduction();
+        _fleet.Type(Preview(Text("v9", "Connect=shop-db:15432")));
+
+        _fleet.Type(_fleet.Deploy("shop", ("web", Text("v2"))));
+
+        Assert.Equal("pr-web=v9 shop-web=v2", _fleet.Programs());
+    }
+
+    [Fact]
     public void A_preview_gets_a_new_secret_after_production_and_keeps_its_deadline()
     {
         StartProduction();
