@@ -91,7 +91,7 @@ internal sealed class DataCheck
     /// <summary>A job needs a warning to run where its database never was. What it writes there is no copy of that database.</summary>
     private static bool IsStrayJob(ProgramStart start, Sight sight)
     {
-        var services = Array.FindAll(sight.Starts[..start.Serial], use => use.Data == start.Data && use.Tag.IsService);
+        var services = Array.FindAll(sight.Starts[..start.Serial], use => use.Data == start.Data && use.Tag.IsService && !use.IsOfRun);
         return services.Length > 0 && services.All(use => use.Machine != start.Machine);
     }
 

@@ -164,9 +164,10 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
             return Wait(ReasonCode.Conflict, $"{holder} is under way");
         }
 
-        // These have their own limits.
+        // These have their own limits. A preview holds up no reboot, even if its deployment then fails.
         var runs = state.DataRuns.Where(run => run.From == Id || run.To == Id).Select(run => run.Title);
-        if (state.Deployments.Select(one => one.Title).Concat(runs).FirstOrDefault() is { } other)
+        var deployments = state.Deployments.Where(one => !one.Plan.IsOfPreview).Select(one => one.Title);
+        if (deployments.Concat(runs).FirstOrDefault() is { } other)
         {
             return Wait(ReasonCode.Conflict, $"{other} is under way") with { Timeout = null };
         }
