@@ -42,17 +42,18 @@ commit_of_release() {
   return 1
 }
 
-# provide_release latest|VERSION|COMMIT: builds the release once, with its own build.sh. Without its commit the upgrades are skipped.
+# provide_release latest|VERSION|COMMIT [unoptimized]: builds the release once, with its own build.sh. Without its commit the upgrades are
+# skipped. The optimizer takes much of the time of a build, and only the benchmarks need it.
 provide_release() {
   local commit directory
   commit=$(commit_of_release "$1") || return 0
-  directory=${cache:?}/releases/$commit
+  directory=${cache:?}/releases/$commit${2:+-$2}
   if [ ! -d "$directory/installed" ]; then
     say "making $directory"
     rm -rf "$directory"
     mkdir -p "$directory/source"
     git archive "$commit" | tar -x -C "$directory/source"
-    "$directory/source/build.sh" install "$directory/installing"
+    env ${2:+Optimize=false} "$directory/source/build.sh" install "$directory/installing"
     mv "$directory/installing" "$directory/installed"
     rm -rf "$directory/source"
   fi

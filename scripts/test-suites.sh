@@ -156,7 +156,7 @@ prepare_system_tests() {
   peers=$!
   phase "publish (background)" publish_if_stale &
   if [ -n "$1" ]; then
-    phase "earlier release" provide_release "$1"
+    phase "earlier release" provide_release "$1" unoptimized
   fi
   wait $!
   wait "$peers"
