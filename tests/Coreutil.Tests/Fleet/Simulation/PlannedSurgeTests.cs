@@ -46,7 +46,6 @@ public sealed class PlannedSurgeTests : IDisposable
         _fleet.Start(Text("v1", Surge), "a", "b", "c");
         _fleet.Type("undrain m2 m3");
         _fleet.Type("rebalance");
-        _fleet.Pass(10);
 
         Assert.Equal((3, 3), (_fleet.FewestServing, _fleet.Registry.Jobs.Count));
         Assert.Equal(3, _fleet.Registry.Jobs.Values.DistinctBy(job => job.TargetMachine).Count());
