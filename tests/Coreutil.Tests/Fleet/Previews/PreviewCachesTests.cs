@@ -7,7 +7,6 @@ using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Fleet.Fetching;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
-using Coreutil.Tests.Fleet.Simulation.Reservations;
 
 namespace Coreutil.Tests.Fleet.Previews;
 

@@ -17,7 +17,12 @@ public sealed class UnitTableTests
     {
         var index = new DependencyIndex();
         _jobs = new(index, _ => { }, _ => { }, _ => { }, (_, _, _) => { });
-        _units = new(index, _jobs, _files.GetValueOrDefault, (_, definition) => definition is null ? null : new PassiveUnit(definition, TimeProvider.System), unit => _taken.Add(unit.Name))
+        _units = new(
+            index,
+            _jobs,
+            _files.GetValueOrDefault,
+            (_, definition) => definition is null ? null : new PassiveUnit(definition, TimeProvider.System),
+            unit => _taken.Add(unit.Name))
         {
             OnRefused = (name, reason) => _refusals.Add($"{name}: {reason}"),
         };
