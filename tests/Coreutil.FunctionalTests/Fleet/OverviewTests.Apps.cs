@@ -38,6 +38,11 @@ public sealed partial class OverviewTests
             Assert.DoesNotContain("staging", text, StringComparison.Ordinal);
         }
 
+        string[] preview = ["deploy", "--app=shop-pr-7", "--expire=72h", "--wait=0s", _directory["app/db.service"]];
+        (await cluster[0].FleetctlAsync(preview)).Of("deploy");
+        await browser.UntilAsync("#units tbody", "shop-pr-7 1 of 1 running, preview until ");
+        await browser.PhotographAsync("overview-preview.png");
+
         await cluster[1].EndAsync("KILL");
         await browser.UntilAsync("#machines", "? ? number=2; not measured: does not answer");
     }
