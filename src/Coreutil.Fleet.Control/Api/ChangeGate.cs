@@ -98,9 +98,9 @@ internal sealed class ChangeGate(
     {
         if (blocker is not null && blocker.Ticket?.Attempt is null)
         {
-            if (intent.AbortsGuests)
+            if (intent.HaltsGuests)
             {
-                blocker = await GuestDeployments.AbortAsync(blocker, intent.Deployment?.App, snapshot, registry, cancel);
+                blocker = await GuestDeployments.ClearAsync(blocker, intent.Deployment?.App, snapshot, registry, cancel);
             }
 
             throw FleetApiException.Busy(blocker);

@@ -55,7 +55,7 @@ public sealed class CommandQueue(
     /// <summary>Keeps the builds that began before this deployment from replacing it. The caller has passed the gate.</summary>
     internal Task OvertakeAsync(CommandTarget target, CancellationToken cancel)
     {
-        string reason = $"a deployment{Sender} that began later has overtaken this one, which has therefore changed nothing. "
+        string reason = $"a deployment{Sender} that began later has overtaken this one, which has therefore changed no unit. "
             + "Deploy again only if these files are the newer ones";
         return CancelEarlierAsync(earlier => earlier.IsPreparing && ShareUnit(earlier.Target!, target), reason, cancel);
     }

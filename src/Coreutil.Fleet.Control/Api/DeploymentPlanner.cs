@@ -40,7 +40,7 @@ internal sealed class DeploymentPlanner
             Deployment = proposal,
             Target = secrets.Length == 0 ? new(app ?? "") { Units = services } : null,
             IsOfPreview = preview is not null,
-            AbortsGuests = preview is null,
+            HaltsGuests = preview is null,
         };
     }
 

@@ -3,12 +3,14 @@ using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Api;
 
-/// <summary>Aborts the deployment of a preview for which a permanent application, a secret or a drain would wait.</summary>
+/// <summary>
+/// Halts the deployment of a preview that is in the way, or that ends. An abort would restore the old version, and wait for its health.
+/// </summary>
 internal static class GuestDeployments
 {
-    /// <summary>Returns what the command still has to wait for, which is the restore.</summary>
+    /// <summary>Halts the blocker if it is the deployment of another application that is a preview. Returns it with that reason.</summary>
     /// <param name="app">The application of the command, or null.</param>
-    public static async Task<Blocker> AbortAsync(
+    public static async Task<Blocker> ClearAsync(
         Blocker blocker, string? app, RegistrySnapshot snapshot, IRegistry registry, CancellationToken cancel)
     {
         if (snapshot.Deployments.GetValueOrDefault(blocker.Deployment ?? 0) is not { } deployment)
@@ -21,17 +23,20 @@ internal static class GuestDeployments
             return blocker;
         }
 
-        await AbortAsync(deployment, app, registry, cancel);
-        return blocker with { Reason = $"That preview has the {blocker.Resource}, so its deployment is aborted.", Abort = null };
+        await HaltAsync(deployment, $"it has given way to {app ?? "a permanent unit"}", registry, cancel);
+        return blocker with { Reason = $"That preview has the {blocker.Resource}, so its deployment is halted.", Abort = null };
     }
 
     /// <summary>If the deployment has advanced meanwhile, the command's next request tries again.</summary>
-    public static async Task AbortAsync(Deployment deployment, string? app, IRegistry registry, CancellationToken cancel)
+    public static async Task HaltAsync(Deployment deployment, string reason, IRegistry registry, CancellationToken cancel)
     {
-        if (deployment.Progress is { Phase: OperationPhase.Running, IsCommitted: false })
+        if (deployment.Progress.IsCommitted)
         {
-            var reason = OperationReason.Aborted with { Text = $"it has given way to {app ?? "a permanent unit"}" };
-            await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, deployment.Progress.Fail(reason), cancel));
+            return;
         }
+
+        var aborted = OperationReason.Aborted with { Text = reason };
+        var failed = deployment.IsRestoring ? deployment.Progress : deployment.Progress.Fail(aborted);
+        await RegistryCall.RunAsync(registry.AdvanceDeploymentAsync(deployment, failed with { Phase = OperationPhase.Halted }, cancel));
     }
 }

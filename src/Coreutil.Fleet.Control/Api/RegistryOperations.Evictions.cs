@@ -55,7 +55,7 @@ public sealed partial class RegistryOperations
             await other.Queue.CancelAsync(new(new(preview.App), "command that needs the place of this preview"), cancel);
             if ((await read(cancel)).OpenDeployments.FirstOrDefault(one => one.Plan.App == preview.App) is { } running)
             {
-                await GuestDeployments.AbortAsync(running, app, registry, cancel);
+                await GuestDeployments.HaltAsync(running, $"its preview ends, because {eviction.Cause}", registry, cancel);
                 continue;
             }
 

@@ -27,7 +27,16 @@ public sealed partial class RegistryOperations
             return new(IsRemoved: true, Warnings: []);
         }
 
-        await (preview.IsActive ? BeginEndAsync(preview, cancel) : Task.CompletedTask);
+        if (preview.IsActive)
+        {
+            foreach (var running in snapshot.OpenDeployments.Where(one => one.Plan.App == preview.App))
+            {
+                await GuestDeployments.HaltAsync(running, "its preview is destroyed", registry, cancel);
+            }
+
+            await BeginEndAsync(preview, cancel);
+        }
+
         var warnings =
             from holder in preview.Holders
             let reason = holder.Value.Length > 0 ? holder.Value : "it does not answer, or a unit is still stopping"
@@ -75,7 +84,15 @@ public sealed partial class RegistryOperations
             return deployment;
         }
 
-        await (request.IsDryRun ? Task.CompletedTask : WriteAsync(present, next, cancel));
+        if (request.IsDryRun)
+        {
+            remark = $"Without --dry-run: {remark}";
+        }
+        else
+        {
+            await WriteAsync(present, next, cancel);
+        }
+
         return deployment with { Expires = next?.Deadline, Remarks = [.. deployment.Remarks ?? [], remark] };
     }
 

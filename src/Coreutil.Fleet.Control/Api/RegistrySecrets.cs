@@ -96,7 +96,7 @@ public sealed class RegistrySecrets(
         Array.FindAll(versions, version => snapshot.CurrentSecret(version.Name) is null);
 
     private static Intent IntentOf(SecretVersion[] first) =>
-        new("a new secret", Claims.OfSecrets(first.Select(version => version.Name), isRemoval: false)) { AbortsGuests = true };
+        new("a new secret", Claims.OfSecrets(first.Select(version => version.Name), isRemoval: false)) { HaltsGuests = true };
 
     private static DeploymentPlanner PlannerOf(SecretsRequest request, SecretVersion[] versions, RegistrySnapshot snapshot) =>
         new(new(Files: [], request.Pace) { IsSurge = request.IsSurge }, given: [], versions, snapshot);

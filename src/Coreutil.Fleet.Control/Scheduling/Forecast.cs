@@ -6,6 +6,8 @@ namespace Coreutil.Fleet.Scheduling;
 /// <summary>Runs the scheduler on a copy of the cluster, to find out whether new unit files would cost any unit its place.</summary>
 internal static class Forecast
 {
+    private const int MostObstacles = 3;
+
     /// <summary>A unit leaves in one pass and is placed in the next. There it may replace another unit.</summary>
     private const int MostPasses = 8;
 
@@ -41,11 +43,18 @@ internal static class Forecast
                 { IsGlobal: true } when Placement.ChoosesOthers(job, machine) => null,
                 { IsGlobal: true } => $"{job.Name} would lose Machine({machine.Id}): {obstacle}",
                 { Requirements.IsSticky: true } => DescribeStickyMisfit(job, machine, obstacle),
-                { TargetMachine: null } => $"{job.Name} would have no machine: {obstacle}",
+                { TargetMachine: null } => $"{job.Name} would have no machine: {DescribeObstacles(job, obstacle)}",
                 _ => null,
             }
             where loss is not null
             select loss).FirstOrDefault();
+
+        // What the user can change may be on another machine than the unit's present one.
+        string DescribeObstacles(Job job, string first)
+        {
+            var others = after.Machines.Keys.Select(id => boardAfter.On(id).FindObstacle(job)).OfType<string>();
+            return string.Join("; ", others.Prepend(first).Distinct().Take(MostObstacles));
+        }
     }
 
     /// <summary>Returns the cluster once the engine has nothing more to decide.</summary>

@@ -78,6 +78,7 @@ internal sealed partial class StatusOverview(AppOption app)
                 Events = overview.Events.RemoveAll(happened => !only.Contains(happened.Unit)),
                 Routes = overview.Routes?.Where(route => only.Contains(route.Service)).ToList(),
                 Deployment = last?.Summary ?? "",
+                OtherDeployments = [],
                 WaitingCommands = overview.WaitingCommands?.Where(command => command.App == only.Name).ToList(),
             };
         }

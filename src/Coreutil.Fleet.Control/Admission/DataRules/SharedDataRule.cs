@@ -44,7 +44,10 @@ internal sealed class SharedDataRule : IAdmissionRule
                         ? $"{job.Name} shares {claim} with {rival.Name}, but each machine has its own: only instances on one machine "
                             + "see the same files, and %i in the name gives each instance its own"
                         : Describe(job.Name, $"{claim}", rival.Name);
-                    yield return new($"{job.Name} {claim.Place}", text, job.Name) { Weight = weight };
+
+                    // The two names of a rename may both be loaded, but the start of the second one is a new violation.
+                    bool startsBesideOtherName = job.TargetState == TargetState.Launched && renames.Value.Contains((job.Name, rival.Name));
+                    yield return new($"{job.Name} {claim.Place} {startsBesideOtherName}", text, job.Name) { Weight = weight };
                 }
             }
         }

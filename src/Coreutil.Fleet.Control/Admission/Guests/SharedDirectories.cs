@@ -49,13 +49,20 @@ internal static class SharedDirectories
             from directory in NamedData.ReadDirectories(job.Name, file, kind.Setting, kind.Root)
             let isDeleted = kind.Setting == Runtime && !isPreserved
             select new Use(job, directory.Place, IsWritten: true) { IsManaged = true, IsDeletedAtStop = isDeleted };
-        return
+        string[] working = file.Value("Service", "WorkingDirectory")?.TrimStart('-') is ['/', _, ..] start ? [start.TrimEnd('/')] : [];
+        Use[] uses =
         [
             .. managed,
             .. job.Requirements.Data.Select(data => new Use(job, data.Place, data.IsWritable)),
             .. NamedData.ReadWritablePaths(job.Name, file).Select(path => new Use(job, DataPlace.OfPath(path), IsWritten: true)),
+            .. working.Select(path => new Use(job, DataPlace.OfPath(path), IsWritten: false)),
         ];
+        return uses.Select(use => use with { Place = AsWithoutDynamicUser(use.Place) });
     }
+
+    /// <summary>For <c>DynamicUser=</c>, systemd keeps /var/lib/NAME in /var/lib/private/NAME.</summary>
+    private static DataPlace AsWithoutDynamicUser(DataPlace place) =>
+        place.Kind == DataKind.StateDirectory && place.Name.Split('/', 2) is ["private", var name] ? place with { Name = name } : place;
 
     private sealed record Use(Job Job, DataPlace Place, bool IsWritten)
     {

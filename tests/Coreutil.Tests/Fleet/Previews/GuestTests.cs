@@ -29,6 +29,8 @@ public sealed class GuestTests : IDisposable
     [InlineData("Credential=key", "", "secret", "key")]
     [InlineData("Port=auto\nRoute=http://pr.shop.test", "", "host", "*.shop.test")]
     [InlineData("", "CacheDirectory=pages\n", "directory", "/var/cache/pages")]
+    [InlineData("", "BindPaths=/var/lib/private/notes:/mnt\n", "directory", "/var/lib/notes")]
+    [InlineData("", "WorkingDirectory=/var/lib/notes\n", "directory", "/var/lib/notes")]
     public void Sharing_that_does_no_certain_harm_is_a_warning_unless_the_preview_is_isolated(
         string demands, string settings, string kind, string name)
     {
@@ -92,6 +94,21 @@ public sealed class GuestTests : IDisposable
         Assert.Equal("other-web=v9 shop-web=v1", _fleet.Programs());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Nobody_waits_until_the_old_version_of_an_ending_preview_is_healthy(bool isDestroyed)
+    {
+        _fleet.Type(Preview(Text("v9", Site)));
+        _fleet.Hold(Preview(Text("v10", Site)));
+        var begun = _fleet.Now;
+
+        _fleet.Type(isDestroyed ? "destroy --app pr" : _fleet.Deploy("shop", ("web", Text("v1", Site))));
+
+        Assert.Equal((OperationPhase.Halted, false), (_fleet.Registry.Deployments[2].Progress.Phase, HasPreview));
+        Assert.InRange(_fleet.Now - begun, TimeSpan.Zero, TimeSpan.FromSeconds(30));
+    }
+
     [Fact]
     public void A_deployment_that_fails_without_the_preview_too_ends_none()
     {
@@ -129,7 +146,7 @@ public sealed class GuestTests : IDisposable
         _fleet.Hold(Preview(Text("v9", "Credential=key")));
         StartProduction();
 
-        _fleet.SetSecret("key", "two").Says("its deployment is aborted");
+        _fleet.SetSecret("key", "two").Says("its deployment is halted");
 
         Assert.Equal("two", Assert.Single(_fleet.Find("shop-web")!.Credentials).Value);
     }
@@ -190,6 +207,6 @@ public sealed class GuestTests : IDisposable
     private void StartProduction()
     {
         string web = Text("v1", $"{Site} http://*.shop.test\nCredential=key", "RuntimeDirectory=site\nCacheDirectory=pages\n");
-        _fleet.Type(_fleet.Deploy("shop", ("db", Text("db", "Port=5432")), ("web", web)));
+        _fleet.Type(_fleet.Deploy("shop", ("db", Text("db", "Port=5432", "StateDirectory=notes\n")), ("web", web)));
     }
 }

@@ -242,6 +242,20 @@ public sealed class SequenceTests : IDisposable
         Assert.Equal(["shop-web.service/m1"], _fleet.Behind("shop.test"));
     }
 
+    [Fact]
+    public void The_two_names_of_an_unfinished_rename_never_run_together()
+    {
+        string database = Text("db", "Sticky=strict", "StateDirectory=data\n");
+        (string, string)[] report = [("report", Text("report")), ("report.timer", "[Timer]\nOnCalendar=2099-01-01\n")];
+        Type(Deploy([("db", database), .. report]), "load shop-db", "unload shop-report.service");
+        _fleet.Expect(1, Deploy([("store", database), .. report])).Says("can start nothing");
+        Type("start shop-db");
+
+        _fleet.Expect(1, "start shop-store").Says("shares StateDirectory=data");
+
+        Type("stop shop-db", "start shop-store");
+    }
+
     [Theory]
     [InlineData("report.timer", "[Timer]\nOnCalendar=2099-01-01\n", true)]
     [InlineData("report.timer", "[Timer]\nOnCalendar=2099-01-01\n", false)]
