@@ -16,11 +16,6 @@ internal static class RebalanceOperation
             return new OperationAction.Wait(new(ReasonCode.Conflict, MoveStages.Describe(move, MoveStages.WhyOpen(move, state))));
         }
 
-        if (MoveSurge.FindLeftover(state) is { } extra)
-        {
-            return new OperationAction.Wait(new(ReasonCode.NotStopped, $"the extra instance {extra} is being removed"), limits.Timeout);
-        }
-
         if (operation.Finished.Length >= operation.Request.Count)
         {
             return OperationStages.Finish(operation);

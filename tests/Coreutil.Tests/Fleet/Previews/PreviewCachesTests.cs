@@ -60,7 +60,7 @@ public sealed class PreviewCachesTests : IDisposable
     [Theory]
     [InlineData("active", "1 2", "2")]
     [InlineData("ended", "1", "2")]
-    [InlineData("permanent", "2 1", "")]
+    [InlineData("permanent", "3 2 1", "")]
     public void The_uploads_of_a_preview_give_way_first_and_leave_with_it(string fate, string earlier, string ofPreviews)
     {
         var registry = RegistrySnapshot.Empty;
@@ -73,7 +73,7 @@ public sealed class PreviewCachesTests : IDisposable
         }
         else if (fate == "permanent")
         {
-            Add(4, "pr", upload: 2, isOfPreview: false);
+            Add(4, "pr", upload: 3, isOfPreview: false);
         }
 
         var uses = FileUses.Of(registry);

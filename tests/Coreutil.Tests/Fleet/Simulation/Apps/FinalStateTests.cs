@@ -22,6 +22,7 @@ public sealed class FinalStateTests : IDisposable
 
         string refusal = _fleet.Expect(1, Deploy("v2"));
         _fleet.Expect(1, Deploy("v2")).Says("a-report.service is unloaded");
+        _fleet.Expect(1, $"start --wait 1s a-report.{type}").Says("a-report.service is unloaded");
         _fleet.Paste(refusal, "load");
 
         _fleet.Type(Deploy("v2"));
