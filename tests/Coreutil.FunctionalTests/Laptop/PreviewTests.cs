@@ -48,10 +48,11 @@ public sealed class PreviewTests
         await member.ShellAsync($"docker volume create old-web && {Deploy("old", "1h")} && docker create -v $({OwnVolume}):/x box none");
         await worker.ShellAsync("mkdir /var/cache/old/disk && mount --bind /srv /var/cache/old/disk");
 
-        await member.ShellAsync("fleetctl destroy --app old 2>&1 | grep 'n2.*/var/cache/private/old/disk is a mount point'");
+        string farewell = await member.ShellAsync("fleetctl destroy --app old 2>&1");
+        Assert.Matches("(?s)n2[^\n]*/var/cache/private/old/disk is a mount point.*These stay:\n  the data volume:old-web on", farewell);
         await member.UntilAsync("test ! -s /var/lib/fleet/previews");
         await member.ShellAsync($"docker rm -v $(docker ps -aq) && docker volume rm old-web \"$({OwnVolume})\"");
-        await member.ShellAsync("find /var/lib/fleet -name '*.seen' -delete");
+        await member.ShellAsync("fleetctl data forget volume:old-web && find /var/lib/fleet -name '*.seen' -delete");
 
         // While the deletion hangs, the machine still loads another preview, and starts and stops its unit.
         await worker.ShellAsync($"{HangingRemoval}; umount /var/cache/old/disk");
