@@ -1,4 +1,5 @@
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
@@ -14,6 +15,7 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
     private const int MostBlindRetries = 5;
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _leaveTimeout = TimeSpan.FromSeconds(3);
 
     private readonly OperationWatch _watch = new(context, "The request that was waiting has not begun.");
     private string? _told;
@@ -27,32 +29,17 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
         },
         cancel);
 
-    public async Task<T> SendAsync<T>(Func<Task<T>> send, CancellationToken cancel)
-    {
-        while (true)
-        {
-            try
-            {
-                return await send();
-            }
-            catch (FleetApiException busy) when (busy.IsBusy)
-            {
-                await WaitAsync(busy.Blocker, busy.Message, cancel);
-            }
-        }
-    }
+    public Task<T> SendAsync<T>(Func<Task<T>> send, CancellationToken cancel) => LeaveIfInterruptedAsync(RepeatAsync(send, cancel));
 
     /// <summary>Returns the verdict on a command once that need not wait any more.</summary>
-    public async Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel)
-    {
-        var verdict = await api.JudgeAsync(request, cancel);
-        while (verdict.Code == ErrorCode.Busy)
-        {
-            await WaitAsync(verdict.Blocker, verdict.Refusal, cancel);
-            verdict = await api.JudgeAsync(request, cancel);
-        }
+    public Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel) =>
+        LeaveIfInterruptedAsync(RepeatAsync(request, cancel));
 
-        return verdict;
+    /// <summary>Frees the command's place, so that nobody waits behind it. If that fails, the place expires.</summary>
+    public async Task LeaveAsync()
+    {
+        using var limit = new CancellationTokenSource(_leaveTimeout, context.Time);
+        await api.Queue.WithdrawAsync(limit.Token).EndAsync();
     }
 
     private static string Describe(Blocker blocker)
@@ -68,6 +55,46 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
         return blocker.HasBegun
             ? $"Waiting for the end of {blocker.Title}.\n{sender} has reserved the {blocker.Resource}.{abort}"
             : $"Waiting behind {blocker.Title}.\n{sender} needs the {blocker.Resource} too.{cause}";
+    }
+
+    private async Task<T> LeaveIfInterruptedAsync<T>(Task<T> waiting)
+    {
+        try
+        {
+            return await waiting;
+        }
+        catch (OperationCanceledException) when (_told is not null)
+        {
+            await LeaveAsync();
+            throw;
+        }
+    }
+
+    private async Task<T> RepeatAsync<T>(Func<Task<T>> send, CancellationToken cancel)
+    {
+        while (true)
+        {
+            try
+            {
+                return await send();
+            }
+            catch (FleetApiException busy) when (busy.IsBusy)
+            {
+                await WaitAsync(busy.Blocker, busy.Message, cancel);
+            }
+        }
+    }
+
+    private async Task<Verdict> RepeatAsync(AdmissionRequest request, CancellationToken cancel)
+    {
+        var verdict = await api.JudgeAsync(request, cancel);
+        while (verdict.Code == ErrorCode.Busy)
+        {
+            await WaitAsync(verdict.Blocker, verdict.Refusal, cancel);
+            verdict = await api.JudgeAsync(request, cancel);
+        }
+
+        return verdict;
     }
 
     private async Task WaitAsync(Blocker? blocker, string? reason, CancellationToken cancel)

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Shipping;
 
@@ -17,8 +18,6 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
 {
     /// <summary>Without a build, deployments that begin within this time have no order, and all of them run.</summary>
     private static readonly TimeSpan _sameMoment = TimeSpan.FromSeconds(2);
-
-    private static readonly TimeSpan _withdrawalTimeout = TimeSpan.FromSeconds(3);
 
     private readonly DeployRun _run = new(api, context);
     private bool _isAnnounced;
@@ -46,8 +45,7 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
         }
         catch (Exception failure) when (_isAnnounced && failure is FleetApiException or OperationCanceledException)
         {
-            using var limit = new CancellationTokenSource(_withdrawalTimeout, context.Time);
-            await api.Queue.WithdrawAsync(limit.Token).EndAsync();
+            await new WaitingLine(api, context).LeaveAsync();
             throw;
         }
     }

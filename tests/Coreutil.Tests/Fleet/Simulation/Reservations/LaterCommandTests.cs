@@ -50,6 +50,21 @@ public sealed class LaterCommandTests : IDisposable
     }
 
     [Fact]
+    public void An_interrupted_command_leaves_the_queue_at_once()
+    {
+        using var interrupt = new CancellationTokenSource();
+        _fleet.Hold(Release("v2"));
+        var (exit, _) = _fleet.Begin(Release("v3"), interrupt.Token);
+        _fleet.Until(() => !_fleet.Registry.Tickets.IsEmpty);
+        _fleet.Pass(1);
+
+        _fleet.Do(interrupt.Cancel);
+        _fleet.Until(() => exit.IsCompleted);
+
+        Assert.Empty(_fleet.Registry.Tickets);
+    }
+
+    [Fact]
     public void Deployments_that_only_queue_all_run_in_their_order()
     {
         var first = _fleet.Begin($"{Release("v2")} --wait 60s");
