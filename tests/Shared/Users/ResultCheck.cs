@@ -72,11 +72,12 @@ internal sealed class ResultCheck
             return [];
         }
 
-        bool hasTriedFaulty = step.Started.Any(start => start.Tag.IsFaulty);
+        // It has also done all its steps if it only reports a timer or socket whose service the user has unloaded.
+        bool mayReplace = step.Started.Any(start => start.Tag.IsFaulty) || step.Output.Has("can start nothing");
         return
             from start in step.Stopped.Except(step.Started)
             where !start.Tag.IsFaulty
-            where !(hasTriedFaulty && step.After.Running.Any(again => again.Tag.App == start.Tag.App && again.Tag.Role == start.Tag.Role))
+            where !(mayReplace && step.After.Running.Any(again => again.Tag.App == start.Tag.App && again.Tag.Role == start.Tag.Role))
             select $"the failed rollback has stopped {start}";
     }
 

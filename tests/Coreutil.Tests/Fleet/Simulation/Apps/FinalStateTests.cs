@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Reservations;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -22,7 +24,7 @@ public sealed class FinalStateTests : IDisposable
 
         string refusal = _fleet.Expect(1, Deploy("v2"));
         _fleet.Expect(1, Deploy("v2")).Says("a-report.service is unloaded");
-        _fleet.Expect(1, $"start --wait 1s a-report.{type}").Says("a-report.service is unloaded");
+        Assert.Equal($"a-report.{type}", Assert.Single(Shortfall.FindAll(ClusterState.Of(_fleet.Registry))).Unit);
         _fleet.Paste(refusal, "load");
 
         _fleet.Type(Deploy("v2"));
