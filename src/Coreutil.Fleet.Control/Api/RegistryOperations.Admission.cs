@@ -63,15 +63,19 @@ public sealed partial class RegistryOperations
         return verdict.Warnings.Length == 0 ? null : verdict.Warnings;
     }
 
+    /// <summary>Applies the rules of admission. A refusal for data that is out of reach gets the commands that lead on.</summary>
+    private static Verdict JudgeWithAdvice(Proposal proposal)
+    {
+        var verdict = AdmissionRules.Judge(proposal);
+        return verdict is { Code: ErrorCode.DataUnreachable, Unit: { } unit }
+            ? verdict with { Refusal = verdict.Refusal + DataAdvice.ForNewFile(unit, proposal) }
+            : verdict;
+    }
+
     /// <summary>Applies the rules of admission, and those for the values of secrets, which only a fleetd with the key can read.</summary>
     private async Task<Verdict> JudgeAsync(Proposal proposal, CancellationToken cancel)
     {
-        var verdict = AdmissionRules.Judge(proposal);
-        if (verdict is { Code: ErrorCode.DataUnreachable, Unit: { } unit })
-        {
-            return verdict with { Refusal = verdict.Refusal + DataAdvice.ForNewFile(unit, proposal) };
-        }
-
+        var verdict = JudgeWithAdvice(proposal);
         return verdict.Refusal is null ? verdict.And(await SecretCheck.JudgeUnitsAsync(proposal, cancel)) : verdict;
     }
 

@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -27,7 +26,7 @@ public sealed partial class RegistryOperations
         {
             var trial = new DeploymentPlanner(request, given, secrets: [], snapshot);
             var proposal = trial.Scope.Proposal;
-            trial.Plan(AdmissionRules.Judge(proposal), time.GetUtcNow(), by: null);
+            trial.Plan(JudgeWithAdvice(proposal), time.GetUtcNow(), by: null);
             var placed = Forecast.Settle(ClusterState.Of(snapshot) with { Jobs = proposal.UnitsAfter });
             return [.. placed.Jobs.Values.Where(job => job.App == request.App && LacksMachine(job)).Select(job => job.Name)];
         }

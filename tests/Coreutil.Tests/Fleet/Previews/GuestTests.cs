@@ -120,6 +120,22 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
+    public void A_refusal_keeps_its_advice_beside_a_preview()
+    {
+        string deploy = _fleet.Deploy("shop", ("db", Text("db", "Sticky=strict", "StateDirectory=notes\n")));
+        _fleet.Type(deploy);
+        string home = _fleet.Registry.Jobs["shop-db.service"].TargetMachine!;
+        _fleet.Type("destroy shop-db");
+        _fleet.Type($"drain {home}");
+        string alone = _fleet.Fleetctl(deploy).Text;
+
+        _fleet.Type(Preview(Text("v9", Site)));
+
+        Assert.Contains("data use --empty", alone, StringComparison.Ordinal);
+        Assert.Equal(alone, _fleet.Fleetctl(deploy).Text);
+    }
+
+    [Fact]
     public void A_preview_ends_no_other_preview()
     {
         _fleet.Type(Preview(Text("v9", Site)));
