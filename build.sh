@@ -107,6 +107,10 @@ Long tests:
       cut the power 20 times and pull 10 cables under a site with PostgreSQL, and count its pauses and lost rows (needs root)
   soak --target laptop
       let 50 previews expire, and cut ssh at each step of an upgrade (needs root)
+  soak --target rented
+      follow the start pages behind ufw, an ssh alias and sudo on Debian's unstable branch, and move three members (needs root)
+  soak --target downgrade
+      go up from the last release, down and up again with backups at each stage, and then recover from them (needs root)
   soak --target failover
       deploy that database, reboot and replace its machines, move its address, and check the forecast of outages (needs root)
   soak --target postgres
@@ -352,6 +356,14 @@ soak() {
       provide_system_peers
       launcher=(with_peers)
       COREUTIL_SOAK=1 run_long '*.Laptop.'{Preview,RemoteSetup}Tests ;;
+    rented | downgrade)
+      [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
+      provide_system_peers
+      launcher=(with_peers)
+      case $target in
+        rented) provide_unstable_root; COREUTIL_SOAK=1 run_long '*.Laptop.RentedServerTests' ;;
+        downgrade) provide_release latest unoptimized; COREUTIL_SOAK=1 run_long '*.Laptop.DowngradeTests' ;;
+      esac ;;
     outages | failover | postgres | archive | matrix | calm | power | damage)
       [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
       provide_system_peers
@@ -366,8 +378,8 @@ soak() {
         damage) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Durability.DamageTests' ;;
         calm) COREUTIL_SOAK=1 COREUTIL_CALM_MINUTES=${minutes:-20} run_long '*.Failover.CalmTests' ;;
       esac ;;
-    *) fail "soak has no target '$target'; targets: alerts archive backups calm crashes damage failover footprint growth laptop matrix \
-memory outages postgres power repetitions restarts visitors" ;;
+    *) fail "soak has no target '$target'; targets: alerts archive backups calm crashes damage downgrade failover footprint growth \
+laptop matrix memory outages postgres power rented repetitions restarts visitors" ;;
   esac
 }
 

@@ -104,6 +104,10 @@ unpack() {
     mv "$tree/opt/lib/systemd" "$tree/etc/"
     find "$tree/etc" -type f -exec sed -i 's#/usr/bin/coreutil#/opt/bin/coreutil#' {} +
   fi
+  if [ -f "$tree/$prefix/lib/coreutil/needrestart.conf" ]; then
+    mkdir -p "$tree/etc/needrestart/conf.d"
+    ln -s "/$prefix/lib/coreutil/needrestart.conf" "$tree/etc/needrestart/conf.d/coreutil.conf"
+  fi
   (cd "$tree" && find . ! -type d | cut -c3- | sort) >"$work/files"
 }
 
@@ -116,6 +120,9 @@ warn_of_hidden_names() {
     fi
   done
 }
+
+# is_same_program FILE: an equal program stays, because the services would run a deleted one, which counts as outdated.
+is_same_program() { [ "$1" = "$prefix/bin/coreutil" ] && [ -x "$root/$1" ] && cmp -s "$root/$1" "$root/$1.coreutil-new" 2>/dev/null; }
 
 install_all() {
   [ -n "$source" ] || fail "the source is missing: name the .tar.gz, a directory with it, or its URL"
@@ -146,7 +153,7 @@ install_all() {
   set --
   while IFS= read -r file; do [ -L "$tree/$file" ] || set -- "$@" "$root/$file.coreutil-new"; done <"$work/files"
   sync "$@"
-  while IFS= read -r file; do mv -f "$root/$file.coreutil-new" "$root/$file"; done <"$work/files"
+  while IFS= read -r file; do is_same_program "$file" || mv -f "$root/$file.coreutil-new" "$root/$file"; done <"$work/files"
   grep -vxF -f "$work/files" "$list" | remove_all
   sync_names <"$list"
   write_list <"$work/files"

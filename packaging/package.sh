@@ -35,7 +35,8 @@ pack() {
 }
 
 # The archive contains only files and links. An entry for a directory would change the mode of /usr when the archive is extracted.
-make_archive() { pack "$work/tree" -not -type d | gzip -n >"$1"; }
+# install.sh makes the link in /etc itself, because it may move /usr to /opt.
+make_archive() { pack "$work/tree" -path "$work/tree/usr/*" -not -type d | gzip -n >"$1"; }
 
 make_deb() {
   local root=$work/deb size

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tree.sh PROGRAM DIR: installs the program with its links, units, man pages, completions, documents and recipes below DIR/usr.
+# tree.sh PROGRAM DIR: installs the program with its links, units, man pages, completions, documents and recipes below DIR.
 # EMULATOR names the command that runs a program of another architecture.
 set -euo pipefail
 program=$(realpath "$1") usr=$(realpath -m "$2")/usr
@@ -15,7 +15,11 @@ for name in "${links[@]}"; do ln -sfn coreutil "$usr/bin/$name"; done
 install -D -m 644 -t "$usr/lib/systemd/system" packaging/systemd/*
 ln -sfn etcd.service "$usr/lib/systemd/system/etcd2.service"
 install -D -m 755 -t "$usr/lib/coreutil" packaging/install.sh packaging/stop-services
-install -D -m 644 -t "$usr/lib/coreutil" packaging/prometheus/alerts.yml
+install -D -m 644 -t "$usr/lib/coreutil" packaging/prometheus/alerts.yml packaging/needrestart.conf
+
+# It is a link, so that it goes with the program, and no upgrade asks about a changed file.
+mkdir -p "$usr/../etc/needrestart/conf.d"
+ln -sfn /usr/lib/coreutil/needrestart.conf "$usr/../etc/needrestart/conf.d/coreutil.conf"
 
 for page in man/*.[1-8]; do install -D -m 644 -t "$usr/share/man/man${page##*.}" "$page"; done
 install -D -m 644 -t "$usr/share/doc/coreutil" LICENSE THIRD-PARTY-NOTICES README.md CHANGELOG.md

@@ -85,7 +85,7 @@ make_binary() {
 # is_stale [--arch NAME]
 is_stale() {
   choose_target "$@"
-  local sources=(VERSION src packaging/{systemd,stop-services} Directory.* global.json)
+  local sources=(VERSION src packaging/{systemd,stop-services,needrestart.conf} Directory.* global.json)
   [ -x "$binary" ] && [ -f "$binary.libraries" ] || return 0
   [ -n "$(find "${sources[@]}" -newer "$binary" -type f -not -path '*/obj/*' -not -path '*/bin/*' -print -quit)" ]
 }

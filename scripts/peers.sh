@@ -104,7 +104,7 @@ provide_host_roots() {
   make_layer bookworm-shop bookworm-systemd bookworm nodejs node-pg postgresql || true
   make_layer bookworm-frameworks bookworm-systemd bookworm nodejs node-{express,pg} gunicorn python3-{django,psycopg2,whitenoise} uvicorn \
     python3-starlette libjs-jquery php-cli libapache2-mod-php openssl || true
-  make_layer bookworm-net bookworm-systemd bookworm nftables ufw wireguard-tools wireguard-go || true
+  make_layer bookworm-net bookworm-systemd bookworm nftables ufw needrestart wireguard-tools wireguard-go || true
   make_layer bookworm-databases bookworm-systemd bookworm postgresql mariadb-server sqlite3 || true
   make_layer bookworm-failover bookworm-systemd bookworm "${failover_packages[@]}" || true
   make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
@@ -116,6 +116,13 @@ provide_upgraded_root() {
   unpack_packages postgresql-15 bookworm "$host_architecture" postgresql-15 postgresql-client-15 libicu72 libldap-2.5-0 || return 0
   # The tests recognise a layer by this directory.
   mkdir -p "$cache/postgresql-15/etc"
+}
+
+# The newest programs that Debian has. Only a long test uses them, because they change each day.
+provide_unstable_root() {
+  make_root sid-systemd sid systemd,systemd-sysv,dbus,iproute2 || return 0
+  make_layer sid-rented sid-systemd sid procps curl openssl openssh-{client,server} sudo-rs ufw nftables needrestart rust-coreutils \
+    docker.io docker-cli docker-buildx docker-registry restic nodejs || true
 }
 
 provide_mounted_peers() {

@@ -28,6 +28,8 @@ failover       soak --target failover
 postgres       soak --target postgres
 archive        soak --target archive
 laptop         soak --target laptop
+rented         soak --target rented
+downgrade      soak --target downgrade
 outages        soak --target outages
 matrix-address soak --target matrix --cells /address
 matrix-leaders soak --target matrix --cells /engine

@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Core.Linux;
 using Coreutil.Core.ServiceManager;
 using Coreutil.Core.Tasks;
@@ -142,7 +143,11 @@ internal sealed class FleetMember
         _engine = new(Registry, Lease, Watch, known, care, Engine, Metrics, _time, _log);
         if (ground.Reboot is { } reboot)
         {
-            _reboots = new(Watch, readMachine().Instance, reboot, _time, _log) { IsRequired = ground.NeedsReboot };
+            var libraries = ground.HasProxies ? new ReplacedLibraries(() => Units!.WereRead ? Units.Current.Keys : null, _time) : null;
+            _reboots = new(Watch, readMachine().Instance, reboot, _time, _log)
+            {
+                IsRequiredAsync = async cancel => ground.NeedsReboot() || (libraries is not null && await libraries.AreInUseAsync(cancel)),
+            };
         }
 
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
@@ -254,6 +259,7 @@ internal sealed class FleetMember
             retries, userStops, known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log)
         {
             Filter = _filter,
+            ReadAddress = () => IPAddress.TryParse(Presence.PublicIp, out var address) ? address : null,
         };
 
         MachineState Describe()
@@ -268,7 +274,7 @@ internal sealed class FleetMember
                 UnreachableEndpoints = Proxies?.UnreachableServices ?? [],
                 Kills = _memory?.Kills,
             };
-            machine = machine with { Vitals = vitals, CanReboot = _reboots is not null, NeedsReboot = _reboots?.IsRequired() == true };
+            machine = machine with { Vitals = vitals, CanReboot = _reboots is not null, NeedsReboot = _reboots?.IsRequired == true };
             return machine with { Ingress = Proxies?.IngressState, DataOf = data.Names, PortFilter = _filter?.State ?? machine.PortFilter };
         }
 
@@ -432,7 +438,7 @@ internal sealed class FleetMember
     {
         var guard = new VanishGuard(worker, DataDirectory)
         {
-            Starts = hasProcesses ? new(Path.Combine(DataDirectory, "guards"), Environment.ProcessPath ?? "coreutil") : null,
+            Starts = hasProcesses ? new(StartGuard.DirectoryIn(_config.StateDirectory), Environment.ProcessPath ?? "coreutil") : null,
             IsStoppedByUser = IsStoppedByUser,
             IsShared = copy => ListPlaces().Any(other => other.Unit != copy.Unit && other.Uses(DataPlace.Parse(copy.Data))),
         };

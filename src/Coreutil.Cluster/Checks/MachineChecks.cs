@@ -89,10 +89,24 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
             yield return new("firewall", Level.Critical, $"{unit} {text}");
         }
 
-        if (own is { Vitals.BlockedConnections: [], ContainerEngine: { } engine } && firewall.LacksUfwRule)
+        if (own is { Vitals.BlockedConnections: [], ContainerEngine: { } engine } && firewall.Ufw.LacksRuleFor(HostFirewall.Addresses))
         {
             string advice = firewall.Advise(engine == ContainerEngine.Docker ? "docker0" : "podman0");
             yield return new("firewall", Level.Warning, $"ufw has no rule for the Connect= of containers: {advice}") { IsAdvice = true };
+        }
+
+        int[] ports = own.Ingress is { } ingress ? [ingress.HttpPort, ingress.HttpsPort] : [];
+        if (Array.FindAll(ports, firewall.Ufw.Closes) is [_, ..] closed)
+        {
+            string text = $"ufw keeps visitors from the ingress: run '{HostFirewall.UfwCommandFor(closed)}'";
+            yield return new("firewall", Level.Warning, text) { IsAdvice = true };
+        }
+
+        // The cause may also be an instance that has just failed, so this is only advice.
+        if (own.Vitals.UnreachableEndpoints.Union(own.Ingress?.Report?.Unreachable ?? []).ToArray() is [_, ..] unreachable)
+        {
+            string text = $"this machine cannot reach the instances at {string.Join(", ", unreachable)}: see 'fleetctl status'";
+            yield return new("firewall", Level.Warning, text) { IsAdvice = true };
         }
     }
 

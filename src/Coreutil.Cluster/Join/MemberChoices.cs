@@ -21,6 +21,9 @@ public sealed record MemberChoices(JoinTarget? Join, IPAddress? Address, string?
     /// <summary>The bridges whose containers may use etcd. Empty: none. Null: not given.</summary>
     public string? Bridges { get; init; }
 
+    /// <summary>The value of <c>fence</c>. Null: not given.</summary>
+    public bool? Fences { get; init; }
+
     /// <summary>The v3 API of the built-in etcd is switched on.</summary>
     public bool EnablesV3 { get; init; }
 

@@ -10,8 +10,9 @@ namespace Coreutil.Cluster.Setup;
 /// <param name="FleetFile">The text of fleet.conf.</param>
 internal sealed record HostSettings(string StoreVariables, string FleetVariables, string FleetFile)
 {
+    public const string Fence = "FLEET_FENCE";
+
     private const string ProtectedKeys = "ETCD_PROTECTED_KEYS";
-    private const string Fence = "FLEET_FENCE";
     private const string FenceMargin = "FLEET_FENCE_MARGIN";
 
     private static readonly string[] _readOptions =

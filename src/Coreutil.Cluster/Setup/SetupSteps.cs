@@ -316,6 +316,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         ("FLEET_METADATA", choices.Metadata),
         (MetricsVariable, choices.Metrics),
         ("FLEET_SOCKET_GROUP", choices.Group),
+        (HostSettings.Fence, choices.Fences switch { true => "true", false => "false", null => null }),
         .. choices.Ingress.Select(option => (FleetConfigReader.VariableOf(option.Key), (string?)option.Value)),
     ];
 

@@ -13,8 +13,12 @@ internal static class UnpackagedProgram
     private const string ProgramDirectory = "/opt/bin";
     private const string ScriptDirectory = "/opt/lib/coreutil";
     private const string UnitDirectory = "/etc/systemd/system";
-    private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+
+    /// <summary>The packages have another name, because they refuse to replace a file that is not theirs.</summary>
+    private const string NeedrestartFile = "/etc/needrestart/conf.d/coreutil-setup.conf";
+
+    private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode Executable = Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     public static async Task InstallAsync(string executable, bool isCurrent, bool hasEtcd, CancellationToken cancel)
     {
@@ -30,18 +34,18 @@ internal static class UnpackagedProgram
             throw new SetupException($"the links in {ProgramDirectory} cannot be made");
         }
 
-        InstallStopScript();
+        InstallFile("stop-services", $"{ScriptDirectory}/stop-services", Executable);
+        InstallFile("needrestart.conf", NeedrestartFile, Readable);
         InstallOldUnitNames(hasEtcd);
     }
 
-    private static void InstallStopScript()
+    private static void InstallFile(string name, string path, UnixFileMode mode)
     {
-        const string Name = "stop-services";
-        string script = InstalledServices.PackagedUnit(Name);
-        if (SmallFile.TryReadText($"{ScriptDirectory}/{Name}") != script)
+        string text = InstalledServices.PackagedUnit(name);
+        if (SmallFile.TryReadText(path) != text)
         {
-            HeldPath.OpenDirectory(ScriptDirectory, Executable).Dispose();
-            AtomicFile.Write($"{ScriptDirectory}/{Name}", Encoding.UTF8.GetBytes(script), Executable);
+            HeldPath.OpenDirectory(Path.GetDirectoryName(path)!, Executable).Dispose();
+            AtomicFile.Write(path, Encoding.UTF8.GetBytes(text), mode);
         }
     }
 

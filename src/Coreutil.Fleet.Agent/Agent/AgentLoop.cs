@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
@@ -48,6 +49,9 @@ public sealed class AgentLoop(
 
     /// <summary>Null on a machine without a roster.</summary>
     public IPortFilter? Filter { get; init; }
+
+    /// <summary>Returns the present address of this machine, or null.</summary>
+    public Func<IPAddress?> ReadAddress { get; init; } = () => null;
 
     public async Task RunAsync(CancellationToken cancel)
     {
@@ -219,7 +223,7 @@ public sealed class AgentLoop(
         bool isNew = !ReferenceEquals(Interlocked.Exchange(ref _orders, orders), orders);
         await _failures.TryAsync(new("record the stops"), () => userStops.Notice(orders));
         await _failures.TryAsync(new("follow the guards for data"), () => files.Guards?.Follow(orders));
-        var planned = AgentTasks.Plan(orders.Units, units.Current);
+        var planned = AgentTasks.Plan(orders.Units, units.Current, ReadAddress());
         var possible = await files.PostponeAsync(planned, orders, _failures, Wake, cancel);
         AgentTask[] tasks = [.. possible.Where(task => !busy.ContainsKey(task.UnitName))];
         _hasFailedStop = false;
@@ -453,7 +457,7 @@ public sealed class AgentLoop(
         switch (task)
         {
             case AgentTask.Unload unload:
-                return await UnloadAsync(name, unload.IsReplacing, cancel);
+                return await UnloadAsync(unload, cancel);
             case AgentTask.Load load:
                 await LoadAsync(load, cancel);
                 return true;
@@ -481,8 +485,9 @@ public sealed class AgentLoop(
     }
 
     /// <summary>Returns false if an abort has brought the present file back while the unit lingered.</summary>
-    private async Task<bool> UnloadAsync(string name, bool isReplacing, CancellationToken cancel)
+    private async Task<bool> UnloadAsync(AgentTask.Unload unload, CancellationToken cancel)
     {
+        string name = unload.UnitName;
         string? hash = units.Current.GetValueOrDefault(name)?.Hash;
         if (!IsCutOff && !_isPurging)
         {
@@ -494,12 +499,13 @@ public sealed class AgentLoop(
             return false;
         }
 
-        await stops.UnloadAsync(name, isReplacing, IsCutOff, _isPurging, cancel);
+        await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, _isPurging, cancel);
         repairs.Forget(name);
         retries.Forget(name);
         return true;
 
-        bool IsCalledOff() => isReplacing && Volatile.Read(ref _orders)?.Units.Any(one => one.Name == name && one.Hash == hash) == true;
+        bool IsCalledOff() => unload is { IsReplacing: true, IsRenewing: false }
+            && Volatile.Read(ref _orders)?.Units.Any(one => one.Name == name && one.Hash == hash) == true;
     }
 
     private bool IsLaunchWanted(string name) =>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
@@ -27,6 +28,9 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
     public bool IsInContainer { get; init; }
 
     public ServiceSettings Service { get; init; }
+
+    /// <summary>The address of the machine at which the loaded file publishes <c>Port=</c>. Null if it names none.</summary>
+    public IPAddress? PublishedAt { get; init; }
 
     public ApplicationSettings Application { get; init; } = ApplicationSettings.None;
 
@@ -64,6 +68,20 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
 
     /// <summary>The agent must start the unit if it is wanted.</summary>
     public bool NeedsStart => !IsStarted && !IsWaiting;
+
+    /// <summary>
+    /// True if the loaded file has an earlier address of the machine. A command that has begun keeps it, because it must not run again.
+    /// A machine that finds only its loopback address has lost its network for a while, and has not moved.
+    /// </summary>
+    public bool HasEarlierAddress(IPAddress? present)
+    {
+        if (PublishedAt is null || present is null || PublishedAt.Equals(present) || (IsOneTime && IsLaunched))
+        {
+            return false;
+        }
+
+        return !IPAddress.IsLoopback(present) || IPAddress.IsLoopback(PublishedAt);
+    }
 }
 
 /// <summary>Derives the orders for this machine from the whole registry.</summary>
@@ -84,7 +102,7 @@ public static class AgentState
         var recording = new DataRecording(new(snapshot.Machines, snapshot.Jobs) { Data = snapshot.Data }, now: default);
         recording.FollowDisks();
         var held = recording.State with { DataRuns = ClusterState.RunsOf(snapshot) };
-        var units = held.UnitsOn(machine).RemoveAll(job => held.FindHold(job, machine.Id) is not null);
+        var units = held.UnitsOn(machine).RemoveAll(job => held.KeepsUnloaded(job, machine.Id));
         return units.RemoveAll(job => DataPull.WhyBarred(job, machine.Id, recording.State) is not null);
     }
 }

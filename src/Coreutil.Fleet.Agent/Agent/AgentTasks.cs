@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
@@ -8,7 +9,11 @@ namespace Coreutil.Fleet.Agent;
 public abstract record AgentTask(string UnitName, string Reason)
 {
     /// <param name="IsReplacing">Another file of the unit is loaded next.</param>
-    public sealed record Unload(string UnitName, string Reason, bool IsReplacing = false) : AgentTask(UnitName, Reason);
+    public sealed record Unload(string UnitName, string Reason, bool IsReplacing = false) : AgentTask(UnitName, Reason)
+    {
+        /// <summary>The next file is made from the same one in the registry, with the present facts of the machine.</summary>
+        public bool IsRenewing { get; init; }
+    }
 
     public sealed record Load(string UnitName, string Hash, string Reason) : AgentTask(UnitName, Reason);
 
@@ -35,13 +40,15 @@ public abstract record AgentTask(string UnitName, string Reason)
 /// </summary>
 public static class AgentTasks
 {
-    public static ImmutableArray<AgentTask> Plan(IEnumerable<DesiredUnit> desired, IReadOnlyDictionary<string, LocalUnit> current)
+    /// <param name="address">The present address of this machine, or null.</param>
+    public static ImmutableArray<AgentTask> Plan(
+        IEnumerable<DesiredUnit> desired, IReadOnlyDictionary<string, LocalUnit> current, IPAddress? address = null)
     {
         var wanted = desired.Where(unit => unit.TargetState != TargetState.Inactive).ToDictionary(unit => unit.Name, StringComparer.Ordinal);
         return
         [
             .. current.Keys.Concat(wanted.Keys).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)
-                .SelectMany(name => PlanUnit(name, wanted.GetValueOrDefault(name), current.GetValueOrDefault(name)))
+                .SelectMany(name => PlanUnit(name, wanted.GetValueOrDefault(name), current.GetValueOrDefault(name), address))
                 .OrderBy(Phase), // The sort is stable, so the names stay in order.
         ];
     }
@@ -67,7 +74,7 @@ public static class AgentTasks
 
     public static AgentTask StopOf(string name) => new AgentTask.Stop(name, "unit currently launched but desired state is loaded");
 
-    private static AgentTask[] PlanUnit(string name, DesiredUnit? wanted, LocalUnit? local)
+    private static AgentTask[] PlanUnit(string name, DesiredUnit? wanted, LocalUnit? local, IPAddress? address)
     {
         if (wanted is null)
         {
@@ -82,10 +89,12 @@ public static class AgentTasks
             return isLaunchWanted ? [load, start] : [load];
         }
 
-        if (local.Hash != wanted.Hash)
+        bool hasSameFile = local.Hash == wanted.Hash;
+        if (!hasSameFile || local.HasEarlierAddress(address))
         {
-            const string Reason = "unit file differs from the one in the registry";
-            AgentTask[] replace = [new AgentTask.Unload(name, Reason, IsReplacing: true), new AgentTask.Load(name, wanted.Hash, Reason)];
+            string reason = hasSameFile ? $"the machine has the new address {address}" : "unit file differs from the one in the registry";
+            var unload = new AgentTask.Unload(name, reason, IsReplacing: true) { IsRenewing = hasSameFile };
+            AgentTask[] replace = [unload, new AgentTask.Load(name, wanted.Hash, reason)];
             return isLaunchWanted ? [.. replace, start] : replace;
         }
 

@@ -95,6 +95,7 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
             IsExtra = requirements.ExtraOf is not null,
             IsInContainer = UnitContainer.IsMain(commands),
             Service = service.EndpointPort is not null && LoadedText.PortOf(loaded) is { } port ? service.WithPort(port) : service,
+            PublishedAt = requirements.Application.Container is null ? null : LoadedText.PublishedAddressOf(loaded),
             Application = requirements.Application,
             Data = requirements.Data,
             NeedsGuard = requirements.IsStrict && UnitName.Suffix(name) == "service"

@@ -10,19 +10,22 @@ public sealed partial class RebootOrders(
 {
     private static readonly TimeSpan _poll = TimeSpan.FromSeconds(2);
 
-    public required Func<bool> IsRequired { get; init; }
+    public required Func<CancellationToken, Task<bool>> IsRequiredAsync { get; init; }
+
+    /// <summary>The last answer of <see cref="IsRequiredAsync"/>.</summary>
+    public bool IsRequired { get; private set; }
 
     public LoopProgress Progress { get; } = new();
 
-    /// <param name="onChanged">Called when <see cref="IsRequired"/> has another answer.</param>
+    /// <param name="onChanged">Called when <see cref="IsRequired"/> changes.</param>
     public async Task RunAsync(Action onChanged, CancellationToken cancel)
     {
-        for (bool wasRequired = false, wasOrdered = false; ; await Task.Delay(_poll, time, cancel))
+        for (bool wasOrdered = false; ; await Task.Delay(_poll, time, cancel))
         {
             using var pass = Progress.BeginPass();
-            if (IsRequired() != wasRequired)
+            if (await IsRequiredAsync(cancel) != IsRequired)
             {
-                wasRequired = !wasRequired;
+                IsRequired = !IsRequired;
                 onChanged();
             }
 

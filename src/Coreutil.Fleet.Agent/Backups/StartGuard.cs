@@ -26,6 +26,12 @@ public sealed class StartGuard(string directory, string program)
     private HashSet<string> _units = [];
     private HashSet<RecordedCopy>? _copies;
 
+    public static string DirectoryIn(string stateDirectory) => Path.GetFullPath(Path.Combine(stateDirectory, "data", "guards"));
+
+    /// <summary>Returns the units whose last start was refused.</summary>
+    public static IEnumerable<string> ListHeld(string directory) =>
+        ListFolders(directory).Where(folder => File.Exists(Path.Combine(folder, HeldName))).Select(folder => Path.GetFileName(folder));
+
     /// <summary>Runs before a start. Returns why that must fail, or null.</summary>
     public static string? FindVanished(string folder)
     {
@@ -61,7 +67,7 @@ public sealed class StartGuard(string directory, string program)
         }
 
         var wanted = copies.Select(PathOf).ToHashSet(StringComparer.Ordinal);
-        foreach (string folder in ListFolders())
+        foreach (string folder in ListFolders(directory))
         {
             if (units.Contains(Path.GetFileName(folder)))
             {
@@ -88,7 +94,7 @@ public sealed class StartGuard(string directory, string program)
 
     public void Disarm(string data)
     {
-        foreach (string folder in ListFolders())
+        foreach (string folder in ListFolders(directory))
         {
             Array.ForEach(Directory.GetFiles(folder, $"{UnitText.HashOf(data)}-*{Extension}"), File.Delete);
         }
@@ -139,7 +145,7 @@ public sealed class StartGuard(string directory, string program)
         }
     }
 
-    private string[] ListFolders() => Directory.Exists(directory) ? Directory.GetDirectories(directory) : [];
+    private static string[] ListFolders(string directory) => Directory.Exists(directory) ? Directory.GetDirectories(directory) : [];
 
     private string FolderOf(string unit) => Path.Combine(directory, unit);
 

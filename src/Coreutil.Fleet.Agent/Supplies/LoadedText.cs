@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
@@ -144,6 +145,14 @@ public static partial class LoadedText
     public static int? PortOf(string loaded) =>
         int.TryParse(PortLine().Match(loaded).Groups["port"].Value, CultureInfo.InvariantCulture, out int port) ? port : null;
 
+    /// <summary>Returns the address at which the loaded text of a container publishes its <c>$PORT</c>, or null.</summary>
+    public static IPAddress? PublishedAddressOf(string loaded)
+    {
+        string port = $"{PortOf(loaded)}";
+        var own = PublishFlag().Matches(loaded).LastOrDefault(flag => flag.Groups["port"].Value == port);
+        return IPAddress.TryParse(own?.Groups["address"].Value, out var address) ? address : null;
+    }
+
     private static string CommentOn(string text) =>
         $"{Heading}{string.Concat(text.Split('\n').Select(line => $"{Opening}{line}{Closing}\n"))}\n";
 
@@ -212,6 +221,9 @@ public static partial class LoadedText
 
     [GeneratedRegex("^Environment=PORT=(?<port>[0-9]+)$", RegexOptions.Multiline | RegexOptions.RightToLeft)]
     private static partial Regex PortLine();
+
+    [GeneratedRegex(@"^  ""?--publish[ =]""?(?<address>[0-9.]+|\[[0-9a-f:.]+]):(?<port>[0-9]+):", RegexOptions.Multiline)]
+    private static partial Regex PublishFlag();
 
     [GeneratedRegex($@"^{GuardHeading}\[Service]\nExecStartPre=(?<command>.*)\n", RegexOptions.Multiline)]
     private static partial Regex GuardLines();

@@ -87,6 +87,10 @@ public sealed class PreviewLoop(
         {
             await registry.ChangePreviewAsync(preview, preview with { Hosts = own }, cancel);
         }
+        else if (PreviewRules.IsReplaced(preview, snapshot))
+        {
+            await MakePermanentAsync(preview, cancel);
+        }
         else if (preview.IsActive && deadlines.Confirms(preview) && !HasWrongClock() && PreviewRules.IsDue(preview, snapshot, now))
         {
             await Operations.BeginEndAsync(preview, cancel);
@@ -99,6 +103,15 @@ public sealed class PreviewLoop(
         else if (snapshot.OpenDeployments.All(deployment => deployment.Plan.App != preview.App))
         {
             await DeployNewSecretsAsync(preview, snapshot, cancel);
+        }
+    }
+
+    private async Task MakePermanentAsync(Preview preview, CancellationToken cancel)
+    {
+        if (await registry.ChangePreviewAsync(preview, wanted: null, cancel))
+        {
+            string text = $"{preview.App} is no longer a preview, because a release without previews has deployed it";
+            record(new(time.GetUtcNow(), Unit: "", Machine: "", text, By: "expiry"));
         }
     }
 

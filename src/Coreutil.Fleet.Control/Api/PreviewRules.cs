@@ -16,6 +16,9 @@ internal static class PreviewRules
 {
     private static readonly TimeSpan _longest = TimeSpan.FromDays(365);
 
+    /// <summary>A deployment sets the deadline and the time of its plan within this time.</summary>
+    private static readonly TimeSpan _oneRequest = TimeSpan.FromSeconds(10);
+
     /// <summary>Returns what is wrong with the options for a preview in any cluster, or null.</summary>
     public static string? WhyMalformed(DeployRequest request) => request switch
     {
@@ -68,6 +71,19 @@ internal static class PreviewRules
         (_, { Deadline: null }) => $"A restore of the cluster has suspended the end of the preview {next.App}: --expire sets a new one.",
         _ => $"The preview {next.App} now ends at {next.Deadline:u}.",
     };
+
+    /// <summary>
+    /// True if a fleetd before 0.6.0 has deployed the application since the deadline was set. It knew no previews, so its user has made
+    /// an ordinary application. Only such a fleetd reserves the whole cluster for a preview's name.
+    /// </summary>
+    public static bool IsReplaced(Preview preview, RegistrySnapshot snapshot)
+    {
+        var renewed = preview.Deadline - preview.Lifetime;
+        return preview.IsActive && snapshot.Deployments.Values.Select(deployment => deployment.Plan).Any(IsLaterAndUnaware);
+
+        bool IsLaterAndUnaware(DeployPlan plan) => plan.App == preview.App && plan is { IsOfGivenFiles: true, IsOfPreview: false }
+            && plan.Time > renewed + _oneRequest && plan.Reservation.Covers(Reservation.Everything);
+    }
 
     /// <summary>A preview outlasts its deadline while an application that stays connects to it.</summary>
     public static bool IsDue(Preview preview, RegistrySnapshot snapshot, DateTimeOffset now) => preview.Deadline <= now

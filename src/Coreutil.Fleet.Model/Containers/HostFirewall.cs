@@ -1,23 +1,35 @@
+using System.Globalization;
 using Coreutil.Core.Linux;
 
 namespace Coreutil.Fleet.Containers;
 
-/// <summary>Knows the rule by which the machine's firewall lets containers reach the addresses of <c>Connect=</c>.</summary>
+/// <summary>Knows the rules that the machine's firewall needs for visitors, and for containers that use <c>Connect=</c>.</summary>
 /// <param name="root">The directory that has etc and run.</param>
 public sealed class HostFirewall(string root = "/")
 {
-    private const string Addresses = "169.254.64.0/18";
+    /// <summary>The addresses at which containers reach their <c>Connect=</c>.</summary>
+    public const string Addresses = "169.254.64.0/18";
 
-    private bool HasUfw => Read("etc/ufw/ufw.conf").Split('\n').Contains("ENABLED=yes");
+    private static readonly string[] _filesOfUfw = ["etc/ufw/ufw.conf", "etc/default/ufw", "etc/ufw/user.rules", "etc/ufw/user6.rules"];
 
-    /// <summary>True if ufw is on, and none of its rules has those addresses. A wider rule may still allow them.</summary>
-    public bool LacksUfwRule => HasUfw && !Read("etc/ufw/user.rules").Contains(Addresses, StringComparison.Ordinal);
+    public UfwRules Ufw => new(_filesOfUfw.SelectMany(path => (SmallFile.TryReadText(Path.Combine(root, path)) ?? "").Split('\n')));
+
+    public static string UfwCommandFor(string bridge) => $"ufw allow in on {bridge} to {Addresses}";
+
+    public static string UfwCommandFor(IEnumerable<int> ports) => $"ufw allow {string.Join(',', ports)}/tcp";
+
+    /// <param name="range">One port, or two with the separator between them.</param>
+    public static bool IsInRange(int port, string range, char separator)
+    {
+        int[] ends = [.. range.Split(separator).Select(end => int.TryParse(end, CultureInfo.InvariantCulture, out int one) ? one : -1)];
+        return ends[0] >= 0 && ends[0] <= port && port <= ends[^1];
+    }
 
     public string Advise(string bridge)
     {
-        if (HasUfw)
+        if (Ufw.IsOn)
         {
-            return $"run 'ufw allow in on {bridge} to {Addresses}'";
+            return $"run '{UfwCommandFor(bridge)}'";
         }
 
         return Directory.Exists(Path.Combine(root, "etc/firewalld"))
@@ -25,6 +37,4 @@ public sealed class HostFirewall(string root = "/")
                 + " && firewall-cmd --reload'"
             : $"let it accept TCP from {bridge} to {Addresses}";
     }
-
-    private string Read(string path) => SmallFile.TryReadText(Path.Combine(root, path)) ?? "";
 }

@@ -9,6 +9,11 @@ public sealed record Job
 
     public required StoredUnit Unit { get; init; }
 
+    /// <summary>
+    /// The revision that the file needs, as the fleetd that has stored it knew. It may be a later one than this fleetd's. 0 if any will do.
+    /// </summary>
+    public int StoredRevision { get; init; }
+
     public required TargetState TargetState { get; init; }
 
     /// <summary>The machine that the engine selected. Null if there is none, and for global units.</summary>
@@ -85,6 +90,7 @@ public sealed record Job
     public Job With(StoredUnit file) => this with
     {
         Unit = file,
+        StoredRevision = file.Hash == Unit.Hash ? StoredRevision : 0,
         Exceptions = JobVersion.NoExceptions,
         Requirements = UnitText.ReadRequirements(Name, UnitText.Read(file.Text)),
     };

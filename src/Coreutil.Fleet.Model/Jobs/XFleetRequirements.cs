@@ -72,6 +72,7 @@ public sealed record XFleetRequirements
     public string StickySetting => this switch
     {
         { Application.KeepsImageVolumes: true } => "ImageVolumes=keep",
+        { Application.DeclinesBackup: true } => "Backup=none",
         { Application.HasBackupLine: true } => "Backup=",
         { IsStrict: true } => "Sticky=strict",
         _ => "Sticky=true",

@@ -83,7 +83,7 @@ public sealed record MachineState
 
     public bool CanReboot { get; init; }
 
-    /// <summary>The machine has /run/reboot-required.</summary>
+    /// <summary>The machine has /run/reboot-required, or its units or daemons run a library that an update has replaced.</summary>
     public bool NeedsReboot { get; init; }
 
     /// <inheritdoc cref="LoadedVolumes"/>

@@ -190,6 +190,13 @@ public static class RegistryJson
         return knowsSource ? Text(root, SourceMember) : Text(root, TextMember) ?? Text(root, "Raw");
     });
 
+    /// <summary>Takes a value that <see cref="ReadUnit"/> has read. Returns 0 if it names no revision.</summary>
+    public static int ReadUnitRevision(string text)
+    {
+        using var document = JsonDocument.Parse(text);
+        return document.RootElement.TryGetProperty(RevisionMember, out var needed) ? needed.GetInt32() : 0;
+    }
+
     /// <summary>Writes a job's object. The hash is an array of twenty numbers, as Go encodes a [20]byte.</summary>
     public static string WriteJobObject(string name, JobVersion version) => Write(json =>
     {

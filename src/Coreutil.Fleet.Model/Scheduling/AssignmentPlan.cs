@@ -66,7 +66,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     {
         var stopping = state.Restarts.Where(restart => restart.Stage == RestartStage.Stopping && restart.Machine == machineId);
         string[] stopped = [.. stopping.Select(restart => restart.Unit)];
-        var units = board.UnitsOn(machineId).Where(job => state.FindHold(job, machineId) is null);
+        var units = board.UnitsOn(machineId).Where(job => !state.KeepsUnloaded(job, machineId));
         return [.. units.Select(job => IsHeld(job) && !job.IsStopped ? job with { TargetState = TargetState.Loaded, StopId = null } : job)];
 
         bool IsHeld(Job job) => stopped.Contains(job.Name) || Ties.FindAbsentService(job, machineId, state, board) is not null;

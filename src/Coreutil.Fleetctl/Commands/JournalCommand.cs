@@ -32,7 +32,7 @@ internal static class JournalCommand
         var isFollowing = new Option<bool>("--follow", "-f") { Description = "Continuously print new entries as they are appended to the journal." };
         var output = new Option<string>("--output") { Description = "Output mode. This will be passed unaltered to journalctl on the remote host.", DefaultValueFactory = _ => ShortOutput };
         var sudo = new Option<bool>("--sudo") { Description = "Execute journal command with sudo" };
-        var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port", DefaultValueFactory = _ => SshSettings.DefaultPort };
+        var port = new SshPortOption("Connect to remote hosts over SSH using this TCP port");
         var machine = new Option<string?>("--machine") { Description = "One machine of a global unit, or the one a unit has left." };
         var command = new Command("journal", "Print the journal of a unit in the cluster to stdout") { units, lines, isFollowing, output, sudo, port, machine };
         var app = new AppOption();
@@ -48,7 +48,7 @@ internal static class JournalCommand
                 {
                     App = await app.FindAsync(connection.Api, parsed, cancel),
                 },
-                new MachineCommands(connection, session.Context, parsed.GetValue(port)).RunAsync,
+                new MachineCommands(connection, session.Context, port.Read(parsed)).RunAsync,
                 cancel),
             message => $"Error retrieving journal: {message}",
             cancel));

@@ -19,7 +19,7 @@ internal sealed class RebootCommand(FleetctlSession session)
 
     private readonly Argument<string[]> _words = new("--all | MACHINE...") { Arity = ArgumentArity.ZeroOrMore };
     private readonly Option<bool> _all = new("--all") { Description = "Reboot every machine that is up" };
-    private readonly Option<bool> _ifRequired = new("--if-required") { Description = "Skip the machines without /run/reboot-required" };
+    private readonly Option<bool> _ifRequired = new("--if-required") { Description = "Skip the machines that no update asks to reboot" };
     private readonly Option<bool> _yes = new("--yes") { Description = "Accept the outages that the warnings name" };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Only show the order and the outages" };
     private readonly Option<bool> _noBlock = new("--no-block") { Description = "Do not wait for the end" };

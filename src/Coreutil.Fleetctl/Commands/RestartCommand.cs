@@ -36,7 +36,7 @@ internal static class RestartCommand
         {
             Description = "Wait until the units are stopped/started, performing up to N attempts before giving up. A value of 0 indicates no limit. Does not apply to global units.",
         };
-        var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port.", DefaultValueFactory = _ => SshSettings.DefaultPort };
+        var port = new SshPortOption();
         var watch = new WatchOption(session.Context);
         var command = new Command("restart", "Instruct systemd to rolling restart one or more units in the cluster.") { units, attempts, port };
         watch.AddTo(command);
@@ -59,7 +59,8 @@ internal static class RestartCommand
                     Limits = limits.Read(parsed),
                     IsOfApp = app.Read(parsed) is not null,
                 },
-                (machine, unit, stop) => new MachineCommands(connection, session.Context, parsed.GetValue(port)).RunAsync(machine, ["systemctl", "restart", unit], stop),
+                (machine, unit, stop) => new MachineCommands(connection, session.Context, port.Read(parsed))
+                    .RunAsync(machine, ["systemctl", "restart", unit], stop),
                 cancel),
             message => $"Error restarting units: {message}",
             cancel));

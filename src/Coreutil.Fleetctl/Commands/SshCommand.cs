@@ -11,7 +11,7 @@ namespace Coreutil.Fleetctl.Commands;
 /// <summary>Opens a shell or runs a command on a machine. The machine is given directly, or by a unit that runs on it.</summary>
 internal static class SshCommand
 {
-    internal sealed record Request(string? Machine, string? Unit, IReadOnlyList<string> Words, int Port, bool IsForwardingAgent)
+    internal sealed record Request(string? Machine, string? Unit, IReadOnlyList<string> Words, int? Port, bool IsForwardingAgent)
     {
         public AppUnits? App { get; init; }
     }
@@ -22,7 +22,7 @@ internal static class SshCommand
         var machine = new Option<string?>("--machine", "-m") { Description = "Open SSH connection to a specific machine." };
         var unit = new Option<string?>("--unit", "-u") { Description = "Open SSH connection to machine running provided unit." };
         var forward = new Option<bool>("--forward-agent", "-A") { Description = "Forward local ssh-agent to target machine." };
-        var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port.", DefaultValueFactory = _ => SshSettings.DefaultPort };
+        var port = new SshPortOption();
         var command = new Command("ssh", "Open interactive shell on a machine in the cluster") { words, machine, unit, forward, port };
         var app = new AppOption();
         app.AddTo(command);
@@ -31,7 +31,12 @@ internal static class SshCommand
             async connection => await RunAsync(
                 connection,
                 session.Context,
-                new(parsed.GetValue(machine), parsed.GetValue(unit), parsed.GetRequiredValue(words), parsed.GetValue(port), parsed.GetValue(forward))
+                new(
+                    parsed.GetValue(machine),
+                    parsed.GetValue(unit),
+                    parsed.GetRequiredValue(words),
+                    port.Read(parsed),
+                    parsed.GetValue(forward))
                 {
                     App = await app.FindAsync(connection.Api, parsed, cancel),
                 },
@@ -52,8 +57,8 @@ internal static class SshCommand
 
         bool hasTarget = request is { Machine: null, Unit: null };
         string command = string.Join(' ', request.Words.Skip(hasTarget ? 1 : 0).SkipWhile(word => word == "--"));
-        var (host, port) = SshSettings.Split(address, request.Port);
-        return await connection.Ssh.RunAsync(host, port, request.IsForwardingAgent, command, cancel);
+        var (host, port) = SshSettings.Split(address);
+        return await connection.Ssh.RunAsync(host, port ?? request.Port, request.IsForwardingAgent, command, cancel);
     }
 
     internal static async Task<(string Address, string? Refusal)> FindAddressAsync(

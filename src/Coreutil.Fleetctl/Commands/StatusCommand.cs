@@ -23,7 +23,7 @@ internal static class StatusCommand
     public static Command Create(FleetctlSession session)
     {
         var units = new Argument<string[]>("UNIT...") { Arity = ArgumentArity.ZeroOrMore };
-        var port = new Option<int>("--ssh-port") { Description = "Connect to remote hosts over SSH using this TCP port.", DefaultValueFactory = _ => SshSettings.DefaultPort };
+        var port = new SshPortOption();
         var machine = new Option<string?>("--machine") { Description = "For a global unit or --failover: only on this machine." };
 
         // For an unknown flag, fleet 1.0 prints its help and exits with 0. Scripts, such as fleet's own tests, use this flag, so accept it.
@@ -44,7 +44,7 @@ internal static class StatusCommand
                 connection.Api,
                 session.Context,
                 new(await app.SelectAsync(connection.Api, parsed, parsed.GetRequiredValue(units), cancel), parsed.GetValue(machine)),
-                new MachineCommands(connection, session.Context, parsed.GetValue(port)).RunAsync,
+                new MachineCommands(connection, session.Context, port.Read(parsed)).RunAsync,
                 cancel),
             message => $"Error retrieving unit status: {message}",
             cancel);

@@ -9,7 +9,11 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleetctl.Loading;
 
 /// <summary>A local unit file as the cluster will get it, except that its paths and its image have no checksums yet.</summary>
-public sealed record LocalUnit(string Name, string Path, UnitFile File, BuildFile? Build = null);
+public sealed record LocalUnit(string Name, string Path, UnitFile File, BuildFile? Build = null)
+{
+    /// <summary>The file before its names got the prefix of an application. Advice quotes this one, because the user edits it.</summary>
+    public UnitFile Written { get; init; } = File;
+}
 
 /// <summary>Turns local files into units for every command: it fills placeholders, converts containers, and warns of mistakes.</summary>
 /// <param name="placeholders">Null leaves each <c>@NAME@</c> as it is.</param>

@@ -21,7 +21,7 @@ internal sealed record FleetctlConnection(IFleetApi Api, SshClient Ssh)
 /// <summary>The global options and the connection to the API. A flag has priority over its FLEETCTL_ variable.</summary>
 internal sealed class FleetctlSession
 {
-    private const string DefaultEndpoint = "unix:///var/run/fleet.sock";
+    public const string DefaultEndpoint = "unix:///var/run/fleet.sock";
     private const string EtcdEndpoints = "http://127.0.0.1:2379,http://127.0.0.1:4001";
     private readonly Option<string> _endpoint;
     private readonly Option<string> _driver;
@@ -52,7 +52,7 @@ internal sealed class FleetctlSession
             _certFile = Text("--cert-file", "Location of TLS cert file used to secure communication with the fleet API or etcd", ""),
             _keyFile = Text("--key-file", "Location of TLS key file used to secure communication with the fleet API or etcd", ""),
             _knownHosts = Text("--known-hosts-file", "File used to store remote machine fingerprints. Ignored if strict host key checking is disabled.", "~/.fleetctl/known_hosts"),
-            _username = Text("--ssh-username", "Username to use when connecting to a machine.", "core"),
+            _username = Text("--ssh-username", "Username to use when connecting to a machine.", SshSettings.DefaultUser),
             _requestTimeout = Number("--request-timeout", "Amount of time in seconds to allow a single request before considering it failed.", 3),
             _sshTimeout = Number("--ssh-timeout", "Amount of time in seconds to allow for SSH connection initialization before failing.", 10),
             _isStrict = Flag("--strict-host-key-checking", "Verify host keys presented by remote machines before initiating SSH connections.", true),
@@ -142,6 +142,7 @@ internal sealed class FleetctlSession
             throw new FleetApiException($"--tunnel {tunnel} names no host: write [USER@]HOST[:PORT]");
         }
 
+        await ssh.ReadConfigAsync(cancel);
         var hosts = new TunnelChoice(ssh, Context, parsed.GetRequiredValue(_requestTimeout));
         return await hosts.ConnectAsync(() => ConnectDriverAsync(parsed, ssh, cancel), cancel);
     }
@@ -251,17 +252,20 @@ internal sealed class FleetctlSession
     private SshSettings ReadSsh(ParseResult parsed, string tunnel)
     {
         string file = parsed.GetRequiredValue(_knownHosts);
-        bool hasUsername = parsed.GetResult(_username) is { Implicit: false } || Variable(_username.Name) is not null;
         return new()
         {
-            Username = (hasUsername ? null : SshSettings.UserOf(tunnel)) ?? parsed.GetRequiredValue(_username),
+            Username = IsTyped(parsed, _username) ? parsed.GetRequiredValue(_username) : SshSettings.UserOf(tunnel),
             CanAskPassword = Context.IsInputTerminal,
             TimeoutSeconds = parsed.GetRequiredValue(_sshTimeout),
             KnownHostsFile = file.StartsWith("~/", StringComparison.Ordinal) ? Path.Combine(Context.Variable("HOME") ?? "/root", file[2..]) : file,
+            HasTypedKnownHosts = IsTyped(parsed, _knownHosts),
             IsStrict = parsed.GetRequiredValue(_isStrict),
             Tunnel = tunnel,
         };
     }
+
+    private bool IsTyped(ParseResult parsed, Option option) =>
+        parsed.GetResult(option) is { Implicit: false } || Variable(option.Name) is not null;
 
     private static string? FileOf(ParseResult parsed, Option<string> option) => parsed.GetRequiredValue(option) is { Length: > 0 } file ? file : null;
 

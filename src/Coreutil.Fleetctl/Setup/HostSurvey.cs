@@ -1,14 +1,21 @@
+using System.Globalization;
 using System.Net;
+using System.Text.RegularExpressions;
+using Coreutil.Core.Net;
 
 namespace Coreutil.Fleetctl.Setup;
 
-/// <summary>What <c>survey</c> of host-steps.sh has found on one host. Other lines, such as a greeting, do not count.</summary>
+/// <summary>What the functions of host-steps.sh have found on one host.</summary>
 /// <param name="isWorker">The role that the command line gives it.</param>
-internal sealed class HostSurvey(RemoteHost host, bool isWorker, string[] lines)
+internal sealed partial class HostSurvey(RemoteHost host, bool isWorker, string[] lines)
 {
-    private readonly ILookup<string, string> _facts = lines.Select(line => line.Split('=', 2)).ToLookup(pair => pair[0], pair => pair[^1]);
+    private static readonly string[] _bridgesOfEngines = ["docker", "podman", "cni", "br-", "virbr", "lxc", "lxd"];
+
+    private readonly List<string> _lines = [.. lines];
 
     public RemoteHost Host => host;
+
+    public string Name => host.Name;
 
     public bool IsWorker => isWorker;
 
@@ -17,20 +24,85 @@ internal sealed class HostSurvey(RemoteHost host, bool isWorker, string[] lines)
 
     public Version? Version => Version.TryParse(this["version"], out var version) ? version : null;
 
-    public IEnumerable<string> Addresses => _facts["address"];
+    public IEnumerable<string> Addresses => All("address");
+
+    /// <summary>The address by which its cluster knows it, or null.</summary>
+    public string? OwnAddress => IsInCluster && this["own"] is { Length: > 0 } address ? address : null;
 
     /// <summary>The rows of <c>coreutil setup list</c>. There are none while the host cannot read its cluster.</summary>
-    public IEnumerable<(string Id, string Address, string State)> Machines => _facts["machine"]
+    public IEnumerable<(string Id, string Address, string State)> Machines => All("machine")
         .Select(row => row.Split(['\t', ' '], StringSplitOptions.RemoveEmptyEntries))
         .Select(cells => (Id: cells[0].TrimEnd('.'), Address: cells[1], State: cells[^2]))
         .Where(machine => machine.State != "removed");
 
-    public string this[string fact] => _facts[fact].FirstOrDefault("");
+    /// <summary>The private networks in which it has an address, without those of its default route and of containers.</summary>
+    public IEnumerable<IPNetwork> PrivateNetworks
+    {
+        get
+        {
+            var routes = All("route").Select(line => (Target: line.Split(' ')[0], Device: Device().Match(line).Groups[1].Value)).ToList();
+            var outward = routes.Where(route => route.Target == "default").Select(route => route.Device);
+            var inward = routes.Where(route => !outward.Contains(route.Device) && !_bridgesOfEngines.Any(route.Device.StartsWith));
+            return inward.Select(route => IPNetwork.TryParse(route.Target, out var network) ? network : (IPNetwork?)null)
+                .OfType<IPNetwork>()
+                .Where(network => AddressIn(network) is { } address && !PublicAddress.Is(address));
+        }
+    }
 
-    public bool Has(string thing) => _facts["has"].Contains(thing);
+    /// <summary>The program of the container engine that it has, or that a new host is advised to install.</summary>
+    public string? Engine
+    {
+        get
+        {
+            string advised = Has("apt-get") ? "docker" : "podman";
+            return Array.Find(["docker", "podman"], Has) ?? (IsInCluster ? null : advised);
+        }
+    }
+
+    public string this[string fact] => All(fact).FirstOrDefault("");
+
+    public IEnumerable<string> All(string fact) =>
+        _lines.Where(line => line.StartsWith($"{fact}=", StringComparison.Ordinal)).Select(line => line[(fact.Length + 1)..]);
+
+    public bool Has(string thing) => All("has").Contains(thing);
 
     public bool HasId(string beginning) => this["id"].StartsWith(beginning, StringComparison.Ordinal);
 
+    /// <summary>Adds the facts that one more function prints.</summary>
+    public async Task AskAsync(string[] call, CancellationToken cancel) => _lines.AddRange(await host.CallAsync(call, cancel));
+
     public string? AddressIn(IPNetwork network) =>
         Addresses.FirstOrDefault(one => IPAddress.TryParse(one, out var ip) && network.Contains(ip));
+
+    /// <summary>Returns the address from which it calls another one, or null if that is unknown.</summary>
+    public string? SourceTowards(string? address) =>
+        All("source").Select(line => line.Split(' ')).FirstOrDefault(words => words[0] == address)?[^1];
+
+    public bool IsBlockedFrom(string? address, int port) =>
+        All("blocked").Contains(string.Create(CultureInfo.InvariantCulture, $"{address} {port}"));
+
+    /// <summary>Returns the name of the program that listens on the port, unless that is coreutil.</summary>
+    public string? FindListener(int port, IPAddress address)
+    {
+        bool wantsAll = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+        foreach (var listener in All("listener").Select(line => Listener().Match(line)))
+        {
+            string bound = listener.Groups["address"].Value;
+            bool overlaps = wantsAll || bound is "*" or "0.0.0.0" or "::" || bound == $"{address}";
+            string program = listener.Groups["program"] is { Success: true } name ? name.Value : "a program";
+            if (listener.Groups["port"].Value == $"{port}" && overlaps && program != "coreutil")
+            {
+                return program;
+            }
+        }
+
+        return null;
+    }
+
+    [GeneratedRegex(@" dev (\S+)")]
+    private static partial Regex Device();
+
+    /// <summary>A line of <c>ss -Hltnp</c>.</summary>
+    [GeneratedRegex(@"^\S+\s+\d+\s+\d+\s+\[?(?<address>[^\s\]%]+)\S*:(?<port>\d+)\s(.*?\(\(""(?<program>[^""]+))?")]
+    private static partial Regex Listener();
 }

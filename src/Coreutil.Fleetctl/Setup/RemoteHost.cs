@@ -1,96 +1,97 @@
-using System.Text;
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Fleetctl.Shipping;
 using Coreutil.Fleetctl.Ssh;
 
 namespace Coreutil.Fleetctl.Setup;
 
-/// <summary>Calls the functions of host-steps.sh on one host, as root. Their messages appear behind the host's name.</summary>
-internal sealed class RemoteHost(SshSettings settings, AppletContext context)
+/// <summary>One host of <c>fleetctl setup</c>. It takes two logins: one for all steps, and one that proves the tunnel.</summary>
+internal sealed class RemoteHost(SshSettings settings, AppletContext context) : IDisposable
 {
-    private const string AsRoot = """sh -c '[ "$(id -u)" = 0 ] && exec "$@"; exec sudo -n "$@"' sh""";
+    private static readonly TimeSpan _tunnelTimeout = TimeSpan.FromMinutes(3);
 
-    public string Name => settings.Bastion.Host;
+    private readonly SshClient _ssh = new([settings], context);
+    private RootShell? _shell;
+
+    public string Name => Settings.Bastion.Host;
 
     /// <summary>The host as <c>--tunnel</c> takes it.</summary>
-    public string Login => SshSettings.UserOf(settings.Tunnel) is null ? $"{settings.Username}@{settings.Tunnel}" : settings.Tunnel;
+    public string Login => SshSettings.UserOf(Settings.Tunnel) is null ? $"{Settings.Bastion.User}@{Settings.Tunnel}" : Settings.Tunnel;
 
-    /// <summary>Returns the lines of the output.</summary>
-    /// <exception cref="SshException">The connection or the function has failed.</exception>
-    public async Task<string[]> CallAsync(string[] call, CancellationToken cancel, string token = "")
+    private SshSettings Settings => _ssh.Settings;
+
+    private RootShell Shell => _shell ?? throw new InvalidOperationException($"there is no login on {Name}");
+
+    public Task ReadConfigAsync(CancellationToken cancel) => _ssh.ReadConfigAsync(cancel);
+
+    /// <exception cref="SshException">No login leads to root's shell.</exception>
+    public async Task LogInAsync(CancellationToken cancel)
     {
-        using var steps = new StreamReader(typeof(RemoteHost).Assembly.GetManifestResourceStream("host-steps.sh")!);
-
-        // With the braces, the shell does not run a call that has arrived only in part.
-        string last = $"{{ export NODE_TOKEN={ShellWord.Quote(token)}; {ShellWord.Join(call)}; }} </dev/null\n";
-        using var script = new MemoryStream(Encoding.UTF8.GetBytes(await steps.ReadToEndAsync(cancel) + last));
-        return await RunAsync($"{AsRoot} sh -s", script, cancel);
+        try
+        {
+            _shell = await RootShell.OpenAsync(_ssh, context, cancel);
+        }
+        catch (SshException failure) when (Settings.Fallback is not null)
+        {
+            await _ssh.FallBackAsync(failure.Message);
+            _shell = await OpenFallbackAsync(failure, cancel);
+        }
     }
+
+    /// <summary>Calls a function of host-steps.sh as root. Its messages appear behind the host's name.</summary>
+    /// <inheritdoc cref="RootShell.CallAsync"/>
+    public Task<string[]> CallAsync(string[] call, CancellationToken cancel, string token = "") => Shell.CallAsync(call, token, cancel);
 
     public async Task UploadAsync(string archive, CancellationToken cancel)
     {
         await using var file = File.OpenRead(archive);
         using var step = context.Progress?.Begin(() => Parcel.Describe($"Uploading the release to {Name}", file.Position, file.Length));
-        await RunAsync($"{AsRoot} install -D -m 600 /dev/stdin /var/cache/coreutil-setup/archive", file, cancel);
+        await Shell.UploadAsync(file, cancel);
     }
 
-    /// <summary>Runs a command as the user of the login.</summary>
-    public async Task<string[]> RunAsync(string command, Stream input, CancellationToken cancel)
+    /// <summary>Asks fleetd as each later command will. That needs a new login, because only that has the user's new group.</summary>
+    /// <exception cref="SshException">The tunnel does not work.</exception>
+    public async Task TryTunnelAsync(CancellationToken cancel)
     {
-        using var ssh = new SshClient([settings], context);
-        using var process = ssh.StartCommand(command);
-        using var ending = cancel.Register(process.Kill);
-        var output = process.StandardOutput.ReadToEndAsync(cancel);
-        var messages = RelayAsync(process.StandardError, cancel);
-
-        // A command that fails leaves its input unread, and its exit code tells more than the broken pipe.
-        await input.CopyToAsync(process.StandardInput.BaseStream, cancel).EndAsync();
-        await process.StandardInput.BaseStream.DisposeAsync();
-        await process.WaitForExitAsync(cancel);
-        string said = await messages;
-        cancel.ThrowIfCancellationRequested();
-        if (process.ExitCode != 0)
+        using var ssh = new SshClient([Settings with { MayShareLogin = false }], context);
+        using var api = new FleetApiClient(new(FleetctlSession.DefaultEndpoint), new() { Open = ssh.Open });
+        try
         {
-            throw new SshException($"{Name}: {Explain(process.ExitCode, said)}");
+            await api.ListMachinesAsync(cancel).WaitAsync(_tunnelTimeout, context.Time, cancel);
         }
-
-        return (await output).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        catch (Exception failure) when (failure is FleetApiException or TimeoutException)
+        {
+            throw new SshException($"{Name}: the tunnel does not work: {(SshException.FindIn(failure) ?? failure).Message}", failure);
+        }
     }
 
-    private string Explain(int exitCode, string said)
+    /// <summary>Returns a command for the user's computer that runs these commands on the host as root.</summary>
+    public string FormatAsRoot(IEnumerable<string> commands)
     {
-        string user = settings.Bastion.User;
-        if (exitCode != SshClient.OwnFailure)
-        {
-            return Says("sudo: a ") || Says("sudo: not found") || Says("sudoers")
-                ? $"{user} cannot use sudo without a password: log in as root, or add '{user} ALL=(ALL) NOPASSWD:ALL' with visudo"
-                : "the step has failed: correct what its lines above name";
-        }
-
-        if (Says("Host key verification failed"))
-        {
-            return Says("HAS CHANGED")
-                ? $"its host key is not the one in {settings.KnownHostsFile}: if the host was reinstalled, remove the old one"
-                : $"its host key is unknown: confirm it on a terminal, or add it to {settings.KnownHostsFile}";
-        }
-
-        return Says("Permission denied (")
-            ? $"ssh could not log in as {user}: check that user's key, or write USER@{Name}"
-            : "ssh has no connection: check the name, the network and sshd";
-
-        bool Says(string words) => said.Contains(words, StringComparison.Ordinal);
+        var (user, host, port) = Settings.Bastion;
+        string sudo = user == "root" ? "" : "sudo ";
+        string[] portOption = Settings.TypedPort is null ? [] : ["-p", $"{port}"];
+        return ShellWord.Join(["ssh", .. portOption, $"{user}@{host}", string.Join(" && ", commands.Select(command => sudo + command))]);
     }
 
-    private async Task<string> RelayAsync(StreamReader error, CancellationToken cancel)
+    public void Dispose()
     {
-        var said = new StringBuilder();
-        while (await error.ReadLineAsync(cancel) is { } line)
-        {
-            said.AppendLine(line);
-            await context.Error.WriteLineAsync($"  {Name} | {line}");
-        }
+        _shell?.Dispose();
+        _ssh.Dispose();
+    }
 
-        return said.ToString();
+    /// <summary>If both logins fail, the user must repair the configured one.</summary>
+    private async Task<RootShell> OpenFallbackAsync(SshException ofConfigured, CancellationToken cancel)
+    {
+        try
+        {
+            return await RootShell.OpenAsync(_ssh, context, cancel);
+        }
+        catch (SshException failure)
+        {
+            throw new SshException(ofConfigured.Message, failure);
+        }
     }
 }

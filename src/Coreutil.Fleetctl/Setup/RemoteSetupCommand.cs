@@ -15,20 +15,25 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
     private readonly Argument<string[]> _words = new("[USER@]HOST... [-- OPTION...]") { Arity = ArgumentArity.ZeroOrMore };
     private readonly Option<string?> _release = new("--release") { Description = "Install the release in this directory" };
     private readonly Option<string[]> _workers = new("--worker") { Description = "A host without etcd. With members, it gets no OPTION" };
-    private readonly Option<string?> _network = new("--network") { Description = "New hosts use their address in it, as in 10.0.0.0/24" };
+    private readonly Option<string?> _network = new("--network") { Description = "The hosts use their address in it, as in 10.0.0.0/24" };
+    private readonly Option<bool> _mayDowngrade =
+        new("--downgrade") { Description = "Let --release be the release before the present one" };
     private readonly Option<bool> _isDryRun = new("--dry-run") { Description = "Only survey the hosts, and show the steps" };
     private readonly TextWriter _error = session.Context.Error;
 
     public Command Create()
     {
-        var command = new Command("setup", "Form, grow or upgrade a cluster over ssh") { _words, _release, _workers, _network, _isDryRun };
+        var command = new Command("setup", "Form, grow or upgrade a cluster over ssh")
+        {
+            _words, _release, _workers, _network, _mayDowngrade, _isDryRun,
+        };
         command.SetAction(async (parsed, cancel) =>
         {
             try
             {
                 return await RunAsync(parsed, cancel);
             }
-            catch (Exception failure) when (failure is SshException or IOException or UnauthorizedAccessException)
+            catch (Exception failure) when (failure is SshException or StepException or IOException or UnauthorizedAccessException)
             {
                 await _error.WriteLineAsync($"Error setting up: {failure.Message}\nThe next 'fleetctl setup' continues from here.");
                 return ExitCode.Failure;
@@ -73,40 +78,81 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
             return ExitCode.Usage;
         }
 
-        var release = parsed.GetValue(_release) is { } directory ? Release.Read(directory) : null;
-        var (hosts, faults) = await SurveyAsync(parsed, members, cancel);
-        var plan = new SetupPlan([.. hosts], release, network is null ? null : IPNetwork.Parse(network), options);
-        await AdmissionCheck.WarnAsync(session.Context, [.. plan.FindWarnings()]);
-        faults.AddRange(plan.FindFaults());
-        if (faults.Count > 0)
+        if (parsed.GetValue(_mayDowngrade) && parsed.GetValue(_release) is null)
         {
-            await _error.WriteLineAsync($"{string.Join('\n', faults)}\nNothing was changed.");
+            await _error.WriteLineAsync("--downgrade needs the directory of the earlier release: add --release");
+            return ExitCode.Usage;
+        }
+
+        var release = parsed.GetValue(_release) is { } directory ? Release.Read(directory) : null;
+        var logins = session.ReadSsh(parsed, [.. members, .. HostsIn(parsed.GetValue(_workers) ?? [])]);
+        RemoteHost[] hosts = [.. logins.Select(settings => new RemoteHost(settings, session.Context))];
+        try
+        {
+            var (surveys, faults) = await SurveyAsync(hosts, members.Length, cancel);
+            var plan = new SetupPlan(surveys, release, network is null ? null : IPNetwork.Parse(network), new(options))
+            {
+                MayDowngrade = parsed.GetValue(_mayDowngrade),
+            };
+            return await RunAsync(plan, faults, parsed.GetValue(_isDryRun), cancel);
+        }
+        finally
+        {
+            Array.ForEach(hosts, host => host.Dispose());
+        }
+    }
+
+    /// <param name="ofLogins">The faults of the hosts that are not in the plan.</param>
+    private async Task<int> RunAsync(SetupPlan plan, string[] ofLogins, bool isDryRun, CancellationToken cancel)
+    {
+        if (plan.Hosts.Length > 0)
+        {
+            await new PlanSurvey(plan, cancel).RunAsync();
+        }
+
+        var findings = plan.Examine();
+        await AdmissionCheck.WarnAsync(session.Context, [.. findings.Where(one => !one.IsFault).Select(one => $"{one}")]);
+        string?[] lines = [plan.FindWrongOption(), .. ofLogins, .. findings.Where(one => one.IsFault).Select(one => $"{one}")];
+        string[] faults = [.. lines.OfType<string>()];
+        string? commands = Finding.FormatCommands(findings);
+        string advice = commands is null ? "" : $"This command on your computer makes the needed changes:\n{commands}\n";
+        if (faults.Length > 0)
+        {
+            await _error.WriteLineAsync($"{string.Join('\n', faults)}\n{advice}Nothing was changed.");
             return ExitCode.Failure;
         }
 
-        await new SetupRun(plan, session.Context, cancel).RunAsync(parsed.GetValue(_isDryRun));
+        await _error.WriteAsync(advice);
+        await new SetupRun(plan, session.Context, cancel).RunAsync(isDryRun);
+        if (commands is not null && !isDryRun)
+        {
+            await _error.WriteLineAsync($"WARNING: to follow the first warnings, run on this computer:\n{commands}");
+        }
+
         return ExitCode.Success;
     }
 
     /// <summary>A silent host is a fault, because it may have the cluster. The hosts take turns for ssh's questions.</summary>
-    private async Task<(List<HostSurvey>, List<string> Faults)> SurveyAsync(ParseResult parsed, string[] members, CancellationToken cancel)
+    /// <param name="members">The number of hosts that come before the workers.</param>
+    private async Task<(HostSurvey[], string[] Faults)> SurveyAsync(RemoteHost[] hosts, int members, CancellationToken cancel)
     {
         var (surveys, faults) = (new List<HostSurvey>(), new List<string>());
-        foreach (var (index, settings) in session.ReadSsh(parsed, [.. members, .. HostsIn(parsed.GetValue(_workers) ?? [])]).Index())
+        foreach (var (index, host) in hosts.Index())
         {
-            var host = new RemoteHost(settings, session.Context);
+            await host.ReadConfigAsync(cancel);
             await session.Context.Out.WriteLineAsync($"Surveying {host.Login}");
             try
             {
+                await host.LogInAsync(cancel);
                 string[] facts = await host.CallAsync(["survey", .. SetupPlan.SurveyedPrograms], cancel);
-                surveys.Add(new(host, isWorker: index >= members.Length, facts));
+                surveys.Add(new(host, isWorker: index >= members, facts));
             }
-            catch (SshException silent)
+            catch (Exception silent) when (silent is SshException or StepException)
             {
                 faults.Add(silent.Message);
             }
         }
 
-        return (surveys, faults);
+        return ([.. surveys], [.. faults]);
     }
 }

@@ -1,5 +1,8 @@
 using System.Net;
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Settings;
+using Coreutil.Fleetctl.Setup.Options;
 
 namespace Coreutil.Fleetctl.Setup;
 
@@ -8,63 +11,93 @@ namespace Coreutil.Fleetctl.Setup;
 /// command continues. <c>install.sh</c> and <c>coreutil setup</c> still judge each step.
 /// </summary>
 /// <param name="Options">The options for <c>coreutil setup</c>.</param>
-internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork? Network, string[] Options)
+internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork? Network, PassedOptions Options)
 {
     /// <summary>The first release with <c>coreutil setup --rolling</c>.</summary>
     private static readonly Version _oldest = new(0, 6, 0);
 
     public static string[] SurveyedPrograms => ["tar", "gzip", "nft", "restic", "docker", "podman", .. PackageManagers.Programs];
 
+    /// <summary>The user allows a release that is older than that of a host.</summary>
+    public bool MayDowngrade { get; init; }
+
     /// <summary>
     /// The present machines come first, so that no older release admits a new one. A member that is down precedes the healthy ones,
     /// whose restart could cost the quorum.
     /// </summary>
-    public HostSurvey[] Order => [.. Hosts.OrderBy(host => (!host.IsInCluster, host.IsWorker, host.Machines.Any()))];
+    public HostSurvey[] Order { get; } = [.. Hosts.OrderBy(host => (!host.IsInCluster, host.IsWorker, host.Machines.Any()))];
+
+    public AddressPlan Addresses => new(this);
+
+    public bool HasExternalEtcd => Options.ValueOf("--etcd") is not null || Hosts.Any(host => host.Has("external-etcd"));
 
     private HostSurvey? Witness => Array.Find(Hosts, host => host is { IsInCluster: true, IsWorker: false } && host.Machines.Any());
 
-    /// <summary>Returns the value of a given option, which is the next word for a switch. Null: it is not given.</summary>
-    public string? ValueOf(string option)
+    /// <summary>
+    /// Most options are only for members, so workers get theirs from a command of their own. Fencing protects only if all have it.
+    /// </summary>
+    public PassedOptions OptionsOf(HostSurvey host)
     {
-        string[] words = [.. Options.SelectMany(word => word.StartsWith('-') ? word.Split('=', 2) : [word]), ""];
-        return Array.LastIndexOf(words, option) is >= 0 and var index ? words[index + 1] : null;
+        if (!host.IsWorker || Hosts.All(other => other.IsWorker))
+        {
+            return Options;
+        }
+
+        return Options.IsOn("--fence") is { } isOn ? new(isOn ? "--fence" : "--fence=false") : new();
     }
 
-    /// <summary>Most options are only for members, so workers get theirs from a command of their own.</summary>
-    public string[] OptionsOf(HostSurvey host) => host.IsWorker && Hosts.Any(other => !other.IsWorker) ? [] : Options;
-
     public bool Joins(HostSurvey host) => !host.IsInCluster && host != Order[0];
+
+    /// <summary>Returns the release that the host has after the command, or null if it has none.</summary>
+    public Version? VersionOf(HostSurvey host) => Release?.Version ?? host.Version;
+
+    public bool GoesBack(HostSurvey host) => VersionOf(host) < host.Version;
 
     public (string Path, string Sum)? FindUpload(HostSurvey host) =>
         Release?.FindArchive(host) is { } archive && archive.Sum != host["archive"] ? archive : null;
 
-    public IEnumerable<string> FindFaults() =>
-        from host in Hosts
-        from fault in new[] { WhyNoProgram(host), WhyNotInCluster(host), AdviseOnPackages(host, FindNeededPackages(host)) }
-        where fault is not null
-        select $"{host.Host.Name}: {fault}";
-
-    public IEnumerable<string> FindWarnings() =>
-        from host in Hosts.Where(one => !one.IsInCluster)
-        let engine = host.Has("apt-get") ? "docker.io" : "podman"
-        let hasEngine = host.Has("docker") || host.Has("podman")
-        let advice = AdviseOnPackages(host, [hasEngine ? null : engine, host.Has("restic") ? null : "restic"])
-        where advice is not null
-        select $"{host.Host.Name}: for containers and backups, {advice}";
-
-    private static string? AdviseOnPackages(HostSurvey host, string?[] packages)
+    /// <summary>Returns the ingress that the host has after the command. An invalid value gives none, and is reported elsewhere.</summary>
+    public IngressConfig IngressOf(HostSurvey host)
     {
-        string? manager = Array.Find(PackageManagers.Programs, host.Has);
-        string missing = string.Join(' ', packages.OfType<string>());
-        return missing.Length == 0 ? null : $"it lacks packages: {PackageManagers.Advise(manager, missing)}";
+        var options = OptionsOf(host);
+        var values = new Dictionary<string, string>
+        {
+            ["ingress"] = options.IsOn("--ingress") is { } isOn ? $"{isOn}" : host.All("FLEET_INGRESS").LastOrDefault("false"),
+            ["ingress_ports"] = options.ValueOf("--ingress-ports") ?? host.All("FLEET_INGRESS_PORTS").LastOrDefault("80,443"),
+        };
+        try
+        {
+            return IngressConfig.Of(values);
+        }
+        catch (FleetStartException)
+        {
+            return new();
+        }
     }
 
-    private string?[] FindNeededPackages(HostSurvey host) =>
+    /// <summary>Returns the network of the command if it has the address, and otherwise the address.</summary>
+    public string WidenToNetwork(string address) =>
+        Network is { } network && network.Contains(IPAddress.Parse(address)) ? $"{network}" : address;
+
+    /// <summary>Describes a mistake in the options. A host with a later release may know an option that this one lacks.</summary>
+    public string? FindWrongOption() =>
+        Hosts.Any(host => VersionOf(host) > Version.Parse(ProgramVersion.Current)) ? null : Options.FindError();
+
+    /// <summary>The packages come last, so that a missing one does not keep the commands before it from running.</summary>
+    public Finding[] Examine() =>
     [
-        .. ((string[])["tar", "gzip"]).Where(program => Release is not null && !host.Has(program)),
-        ValueOf("--private-ports") is null or "false" || host.Has("nft") ? null : "nftables",
-        ValueOf("--backup") is null or "" || host.IsWorker || host.Has("restic") ? null : "restic",
+        .. Hosts.SelectMany(FindFaults),
+        .. Addresses.Examine(),
+        .. new OptionRules(this).Examine(),
+        .. new FirewallRules(this).Examine(),
+        .. new PackageRules(this).Examine(),
     ];
+
+    private IEnumerable<Finding> FindFaults(HostSurvey host)
+    {
+        string?[] faults = [WhyNoProgram(host), WhyNotInCluster(host), .. host.All("obstacle")];
+        return faults.OfType<string>().Select(fault => new Finding(host, fault, IsFault: true));
+    }
 
     private string? WhyNoProgram(HostSurvey host)
     {
@@ -73,10 +106,10 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
             return "it does not run systemd: 'coreutil node' works without it";
         }
 
-        var wanted = Release?.Version ?? host.Version;
-        if (wanted < host.Version)
+        var wanted = VersionOf(host);
+        if (GoesBack(host) && !MayDowngrade)
         {
-            return $"it has coreutil {host.Version}, and {wanted} would be a downgrade: give --release a newer one";
+            return $"it has coreutil {host.Version}, and {wanted} would be a downgrade: give --release a newer one, or add --downgrade";
         }
 
         if (wanted is null || wanted < _oldest)
@@ -98,7 +131,7 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
     {
         if (Hosts.TakeWhile(other => other != host).FirstOrDefault(other => other["id"] == host["id"]) is { } twin)
         {
-            return $"it has the machine ID of {twin.Host.Name}: name a host once, or give a copy its own /etc/machine-id and reboot it";
+            return $"it has the machine ID of {twin.Name}: name a host once, or give a copy its own /etc/machine-id and reboot it";
         }
 
         return host.IsInCluster ? WhyForeign(host) : WhyNoEntry(host);
@@ -116,7 +149,7 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
         bool isUnlisted = Witness is not null && host != Witness && !Witness.Machines.Any(machine => host.HasId(machine.Id));
         if (host["cluster"] != first["cluster"] || isUnlisted)
         {
-            return $"it belongs to another cluster than {first.Host.Name}: name the hosts of one cluster";
+            return $"it belongs to another cluster than {first.Name}: name the hosts of one cluster";
         }
 
         return (host.IsWorker, host.Has("ca-key")) switch
@@ -140,18 +173,15 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
             return "a worker joins through a member: name one that answers";
         }
 
-        if (host.Has("etcd-data") && host["stage"] != "Joining" && ValueOf("--etcd") is null)
+        if (host.Has("etcd-data") && host["stage"] != "Joining" && Options.ValueOf("--etcd") is null)
         {
             return "it has the data of an etcd that 'coreutil setup' has not made: run that there first, or move /var/lib/etcd away";
         }
 
         var former = Witness?.Machines.FirstOrDefault(machine => host.Addresses.Contains(machine.Address) && !host.HasId(machine.Id));
-        if (former?.Id is { } id)
-        {
-            return $"the cluster has another machine at its address. If the host was reinstalled, run 'coreutil setup remove {id}' "
-                + $"on {Witness!.Host.Name}";
-        }
-
-        return Network is { } network && host.AddressIn(network) is null ? $"it has no address in {network}: correct --network" : null;
+        return former?.Id is { } id
+            ? $"the cluster has another machine at its address. If the host was reinstalled, run 'coreutil setup remove {id}' "
+                + $"on {Witness!.Name}"
+            : null;
     }
 }

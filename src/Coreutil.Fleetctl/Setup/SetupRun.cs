@@ -10,47 +10,95 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
 
     public async Task RunAsync(bool isDryRun)
     {
-        (string Title, Func<Task> RunAsync)[] steps = [.. ListSteps()];
+        Step[] steps = [.. ListSteps()];
         foreach (var (index, step) in steps.Index())
         {
-            await context.Out.WriteLineAsync($"[{index + 1}/{steps.Length}] {step.Title}");
-            await (isDryRun ? Task.CompletedTask : step.RunAsync());
+            await context.Out.WriteLineAsync($"[{index + 1}/{steps.Length}] {step.Host.Name}: {step.Title}");
+            if (!isDryRun)
+            {
+                await step.RunAsync();
+            }
         }
 
-        if (!isDryRun && _members.Length > 0)
+        if (!isDryRun)
         {
+            await CheckAsync();
             await TellResultAsync();
         }
     }
 
-    private IEnumerable<(string, Func<Task>)> ListSteps()
+    private IEnumerable<Step> ListSteps()
     {
-        if (_members.FirstOrDefault(host => host.Machines.Any() && plan.FindUpload(host) is not null) is { Host: var keeper })
+        if (_members.FirstOrDefault(host => host.Machines.Any() && plan.FindUpload(host) is not null) is { } keeper)
         {
-            yield return ($"{keeper.Name}: back up the cluster", () => keeper.CallAsync(["lasting", "back_up"], cancel));
+            yield return new(keeper, "back up the cluster", () => keeper.Host.CallAsync(["lasting", "back_up"], cancel));
         }
 
+        // Until the last machine has moved, the others call it from an address that the cluster no longer knows, or not yet.
+        HostSurvey[] present = [.. plan.Order.Where(host => host.IsInCluster)];
+        var addresses = plan.Addresses;
+        bool needsBridge = addresses.PresentPorts.IsOn && present is [{ IsWorker: false }, _, ..] && present.Any(addresses.Moves);
+        var oldAndNew = present.SelectMany(host => new[] { host.OwnAddress, addresses.Of(host) }).OfType<string>();
+        string[] passing = needsBridge ? [.. oldAndNew] : [];
         foreach (var host in plan.Order)
         {
-            string name = host.Host.Name;
             if (plan.FindUpload(host) is var (path, sum))
             {
                 string over = host.Version is null ? "" : $" over {host.Version}";
-                yield return ($"{name}: install coreutil {plan.Release!.Version}{over}", () => InstallAsync(host.Host, path, sum));
+                yield return new(host, $"install coreutil {plan.Release!.Version}{over}", () => InstallAsync(host, path, sum));
             }
 
-            string with = plan.OptionsOf(host) is [_, ..] options ? $", with {ShellWord.Join(options)}" : "";
-            string change = host.IsInCluster ? "restart if anything has changed" : "begin a cluster";
-            yield return plan.Joins(host)
-                ? ($"{name}: join as a {(host.IsWorker ? "worker" : "member")}{with}", () => JoinAsync(host))
-                : ($"{name}: {change}{with}", () => SetUpAsync(host, ["--rolling"]));
+            if (needsBridge && host == present[0])
+            {
+                yield return Allow(host, "let the old and the new addresses reach the private ports", passing);
+            }
+
+            yield return SetUp(host, needsBridge && host.IsInCluster ? passing : []);
+            if (needsBridge && host == present[^1])
+            {
+                yield return Allow(present[0], "close the private ports to the old addresses", []);
+            }
         }
     }
 
-    private async Task InstallAsync(RemoteHost host, string archive, string sum)
+    private Step Allow(HostSurvey member, string title, string[] passing) =>
+        new(member, title, () => member.Host.CallAsync(["lasting", "coreutil", "setup", "--rolling", .. AllowOption(passing)], cancel));
+
+    private string[] AllowOption(string[] passing)
     {
-        await host.UploadAsync(archive, cancel);
-        await host.CallAsync(["lasting", "install_archive", plan.Release!.Installer, sum], cancel);
+        var allowed = passing.Distinct().Prepend(plan.Addresses.WantedPorts.Allowed).Where(one => one.Length > 0);
+        return ["--private-ports-allow", string.Join(',', allowed)];
+    }
+
+    /// <param name="passing">The addresses that must still reach the private ports afterwards, whatever the options say.</param>
+    private Step SetUp(HostSurvey host, string[] passing)
+    {
+        string[] words = plan.OptionsOf(host).Words;
+        string with = words.Length > 0 ? $", with {ShellWord.Join(words)}" : "";
+        if (plan.Joins(host))
+        {
+            return new(host, $"join as a {(host.IsWorker ? "worker" : "member")}{with}", () => JoinAsync(host));
+        }
+
+        string[] kept = passing.Length == 0 ? words : plan.OptionsOf(host).Without("--private-ports-allow");
+        return new(host, DescribeChange(host) + with, () => SetUpAsync(host, [.. kept, "--rolling"]));
+    }
+
+    private string DescribeChange(HostSurvey host)
+    {
+        if (plan.Addresses.Moves(host))
+        {
+            return $"move from {host.OwnAddress} to {plan.Addresses.Of(host)}";
+        }
+
+        return host.IsInCluster ? "restart if anything has changed" : "begin a cluster";
+    }
+
+    private async Task InstallAsync(HostSurvey host, string archive, string sum)
+    {
+        string[] install = plan.GoesBack(host) ? ["go_back", $"{plan.Release!.Version}"] : ["install_archive"];
+        await host.Host.UploadAsync(archive, cancel);
+        await host.Host.CallAsync(["lasting", .. install, plan.Release!.Installer, sum], cancel);
     }
 
     private async Task JoinAsync(HostSurvey host)
@@ -60,7 +108,9 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
         string[] line = output[^1].Split(' ', '=');
         try
         {
-            await SetUpAsync(host, ["--join", line[^1]], token: line[1]);
+            // Only a rolling setup takes this option, and a join is none.
+            string[] options = [.. plan.OptionsOf(host).Words.Where(word => word != "--accept-missing")];
+            await SetUpAsync(host, [.. options, "--join", line[^1]], token: line[1]);
         }
         finally
         {
@@ -70,17 +120,45 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
 
     private async Task SetUpAsync(HostSurvey host, string[] options, string token = "")
     {
-        string[] command = host.IsWorker ? ["coreutil", "setup"] : ["set_up_member", plan.ValueOf("--group") ?? ""];
-        string[] address = plan.Network is { } network && !host.IsInCluster ? ["--address", host.AddressIn(network)!] : [];
-        await host.Host.CallAsync(["lasting", .. command, .. plan.OptionsOf(host), .. address, .. options], cancel, token);
+        string[] command = host.IsWorker ? ["coreutil", "setup"] : ["set_up_member", plan.Options.ValueOf("--group") ?? ""];
+        string[] address = plan.Addresses.Choose(host) is { } chosen ? ["--address", chosen] : [];
+        await host.Host.CallAsync(["lasting", .. command, .. options, .. address], cancel, token);
+    }
+
+    /// <summary>Checks all hosts before it fails, so that one run names all problems.</summary>
+    private async Task CheckAsync()
+    {
+        var failed = new List<string>();
+        foreach (var host in plan.Order)
+        {
+            await context.Out.WriteLineAsync($"Checking {host.Name}");
+            try
+            {
+                await host.Host.CallAsync(["check"], cancel);
+            }
+            catch (StepException)
+            {
+                failed.Add(host.Name);
+            }
+        }
+
+        if (failed.Count > 0)
+        {
+            string names = string.Join(" and ", failed);
+            throw new StepException($"all steps are done, but the check of {names} fails: correct what it names above");
+        }
+
+        foreach (var member in _members)
+        {
+            await member.Host.TryTunnelAsync(cancel);
+        }
     }
 
     private async Task TellResultAsync()
     {
-        // This proves the last line, because a tunnel needs fleetctl in the user's PATH, and the right to its socket.
-        foreach (var member in _members)
+        if (_members.Length == 0)
         {
-            await member.Host.RunAsync("fleetctl list-machines", Stream.Null, cancel);
+            return;
         }
 
         string[] machines = await _members[0].Host.CallAsync(["coreutil", "setup", "list", "--versions"], cancel);
@@ -89,4 +167,6 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
         string advice = hasAllMembers ? $"\nTo use the cluster: export FLEETCTL_TUNNEL={tunnel}" : "";
         await context.Out.WriteLineAsync(string.Join('\n', machines) + advice);
     }
+
+    private sealed record Step(HostSurvey Host, string Title, Func<Task> RunAsync);
 }

@@ -12,7 +12,7 @@ using Coreutil.Fleetctl.Ssh;
 namespace Coreutil.Fleetctl.Shells;
 
 /// <summary>Runs commands on a machine like upstream fleetctl does: directly if it is this machine, otherwise with ssh.</summary>
-internal sealed class MachineCommands(FleetctlConnection connection, AppletContext context, int sshPort)
+internal sealed class MachineCommands(FleetctlConnection connection, AppletContext context, int? sshPort)
 {
     private string? _localId;
 

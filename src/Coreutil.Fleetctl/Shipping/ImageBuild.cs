@@ -84,9 +84,7 @@ internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi?
             try
             {
                 string version = string.Concat(await client.RunAsync(["version", "--format={{.Client.Version}}"], cancel));
-                bool isOld = int.TryParse(version.Split('.')[0], out int major) && major < FirstWithBuildKit;
-                var withBuildKit = new Dictionary<string, string> { ["DOCKER_BUILDKIT"] = context.Variable("DOCKER_BUILDKIT") ?? "1" };
-                return isOld && client.Engine == ContainerEngine.Docker ? client with { Environment = withBuildKit } : client;
+                return client.Engine == ContainerEngine.Docker ? client with { Environment = ChooseVariables(version, context) } : client;
             }
             catch (EngineException failure)
             {
@@ -95,5 +93,16 @@ internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi?
         }
 
         throw new IOException(string.Join("; ", reasons.DefaultIfEmpty("this computer has neither docker nor podman: install one")));
+    }
+
+    /// <summary>
+    /// In containerd's store, BuildKit's attestation would give each build another ID, so an unchanged image would be exported again. The
+    /// upload has never had the attestation. The user's own values prevail.
+    /// </summary>
+    private static Dictionary<string, string> ChooseVariables(string dockerVersion, AppletContext context)
+    {
+        bool isOld = int.TryParse(dockerVersion.Split('.')[0], out int major) && major < FirstWithBuildKit;
+        string[] switches = isOld ? ["DOCKER_BUILDKIT"] : ["BUILDX_NO_DEFAULT_ATTESTATIONS"];
+        return switches.ToDictionary(name => name, name => context.Variable(name) ?? "1");
     }
 }

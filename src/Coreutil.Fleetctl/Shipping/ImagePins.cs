@@ -30,8 +30,10 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
 
     public IEnumerable<Parcel> Parcels => _saved.Values.SelectMany(image => image.Parts);
 
+    /// <param name="written">The file with the user's own names of volumes. Null: the given one.</param>
     /// <exception cref="FleetApiException">The image cannot be had, or fits no machine.</exception>
-    public async Task<UnitFile> PinAsync(string unit, UnitFile given, CancellationToken cancel, BuildFile? build = null)
+    public async Task<UnitFile> PinAsync(
+        string unit, UnitFile given, CancellationToken cancel, BuildFile? build = null, UnitFile? written = null)
     {
         var file = PinnedImage.Remove(given);
         if (PinnedImage.IsIn(given) || PinnedImage.Read(file) is not { Name: var name })
@@ -56,7 +58,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
             _pulled[name] = found;
         }
 
-        await WarnOfUnkeptDataAsync(unit, file, found.Volumes, cancel);
+        await WarnOfUnkeptDataAsync(unit, file, written ?? file, found.Volumes, cancel);
         if (isLocal || answer.Digest is not null)
         {
             return found.Image.AddTo(file);
@@ -181,7 +183,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     }
 
     /// <summary>A file with <c>ImageVolumes=</c> has made its choice.</summary>
-    private async Task WarnOfUnkeptDataAsync(string unit, UnitFile file, string[] declared, CancellationToken cancel)
+    private async Task WarnOfUnkeptDataAsync(string unit, UnitFile file, UnitFile written, string[] declared, CancellationToken cancel)
     {
         if (file.Value(XFleetRequirements.Section, "ImageVolumes") is { Length: > 0 })
         {
@@ -189,10 +191,20 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         }
 
         var settings = ApplicationSettings.Read(unit, file).Settings;
+        var volumes = written.Values(ContainerSection.Stored, "Volume").Select(ContainerVolume.Parse);
         foreach (string path in ImageVolumes.FindUnmounted(settings.Container!, declared))
         {
             string subject = $"the image of {Instance.ServiceOf(unit)} keeps data in {path}";
-            if (!await new FleetdRevision(api).HasAsync(Revisions.Release05, cancel))
+            if (ImageVolumes.FindNearMiss(volumes, path) is { } near)
+            {
+                string both = settings.Backup is null ? ". If both places are meant, add ImageVolumes=keep, same-image or discard" : "";
+                Warn($"{subject}, outside Volume={near}: write Volume={near with { Target = path }}, which moves its files there{both}");
+            }
+            else if (settings.Backup is not null)
+            {
+                Warn($"{subject}, which its backups leave out: add Volume=NAME:{path}, or ImageVolumes=discard if it may be lost");
+            }
+            else if (!await new FleetdRevision(api).HasAsync(Revisions.Release05, cancel))
             {
                 Warn($"{subject}, which each start finds empty: add Volume=NAME:{path}, or Tmpfs={path} if it may be lost");
             }

@@ -33,7 +33,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     {
         await Revision.RequireAsync(unit.File, cancel);
         var packed = _paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel);
-        return await Pins.PinAsync(unit.Name, packed, cancel, unit.Build);
+        return await Pins.PinAsync(unit.Name, packed, cancel, unit.Build, unit.Written);
     }
 
     /// <summary>Like <see cref="PrepareAsync"/>, but builds nothing. A built image is a new one, or that of the stored unit.</summary>

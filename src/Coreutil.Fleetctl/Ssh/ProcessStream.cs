@@ -10,6 +10,10 @@ namespace Coreutil.Fleetctl.Ssh;
 internal sealed class ProcessStream(TunnelProcess process, Action onNoAnswer) : ForwardStream
 {
     private bool _hasAnswered;
+    private ReadOnlyMemory<byte> _unread;
+
+    /// <summary>The other end is a command, so the user's login shell may print something before the first answer of HTTP.</summary>
+    public bool SkipsGreeting { get; init; }
 
     public override bool CanWrite => true;
 
@@ -17,13 +21,28 @@ internal sealed class ProcessStream(TunnelProcess process, Action onNoAnswer) : 
 
     private Stream Input => process.Input;
 
-    public override int Read(Span<byte> buffer) => Output.Read(buffer);
-
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        int count = await Output.ReadAsync(buffer, cancellationToken);
-        _hasAnswered |= count > 0;
-        return _hasAnswered || buffer.IsEmpty ? count : throw await ReadFailureAsync(cancellationToken);
+        if (!_hasAnswered && !buffer.IsEmpty)
+        {
+            _unread = await FirstAnswer.ReadAsync(Output, SkipsGreeting, cancellationToken);
+            if (_unread.IsEmpty)
+            {
+                throw await ReadFailureAsync(cancellationToken);
+            }
+
+            _hasAnswered = true;
+        }
+
+        if (_unread.IsEmpty)
+        {
+            return await Output.ReadAsync(buffer, cancellationToken);
+        }
+
+        int count = Math.Min(buffer.Length, _unread.Length);
+        _unread[..count].CopyTo(buffer);
+        _unread = _unread[count..];
+        return count;
     }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>

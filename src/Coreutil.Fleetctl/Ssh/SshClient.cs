@@ -32,38 +32,61 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     private ImmutableArray<string> _forwardArguments = [];
     private int _chosen;
 
-    public ImmutableArray<SshSettings> Choices => choices;
+    public ImmutableArray<SshSettings> Choices { get; private set; } = choices;
 
     /// <summary>The settings of the next connection.</summary>
-    public SshSettings Settings => choices[_chosen];
+    public SshSettings Settings => Choices[_chosen];
+
+    private LoginChoice Logins => new(OpenSshConfig.ReadAsync, context.Variable("HOME") ?? "/root");
 
     public void Choose(int index) => _chosen = index;
+
+    /// <summary>Adds what OpenSSH's configuration says about the hosts of the tunnel. Call it before the first connection.</summary>
+    public async Task ReadConfigAsync(CancellationToken cancel) =>
+        Choices = [.. await Task.WhenAll(Choices.Select(settings => Logins.CompleteAsync(settings, cancel)))];
+
+    /// <summary>Keeps only the hosts that have a <see cref="SshSettings.Fallback"/>, and uses that from now on.</summary>
+    public async Task FallBackAsync(string reason)
+    {
+        Choices = [.. Choices.Where(settings => settings.Fallback is not null).Select(settings => settings.WithFallback())];
+        _chosen = 0;
+        await context.Error.WriteLineAsync(SshSettings.DescribeFallback(reason, Choices.Select(settings => settings.Bastion)));
+    }
 
     /// <summary>
     /// Runs a command with the streams of this process, and returns its exit code. An empty command opens a shell. Errors of ssh itself have the exit code 255.
     /// </summary>
-    public async Task<int> RunAsync(string host, int port, bool isForwardingAgent, string command, CancellationToken cancel)
+    /// <param name="port">Null unless the user has typed one.</param>
+    public async Task<int> RunAsync(string host, int? port, bool isForwardingAgent, string command, CancellationToken cancel)
     {
-        var arguments = WithKnownHosts(Settings).CommandOn(host, port, isForwardingAgent, context.IsInputTerminal, command);
-        using var process = Start(arguments, isPiped: false);
+        // The command itself cannot be the trial, because its exit code does not tell whether it has run.
+        var (login, fallback) = await Logins.ForMachineAsync(Settings, host, port, cancel);
+        if (fallback is not null && await TryLoginAsync(login, cancel) is { } reason)
+        {
+            await context.Error.WriteLineAsync(SshSettings.DescribeFallback(reason, fallback));
+            login = fallback;
+        }
+
+        using var process = Start(Settings.CommandOn(login, isForwardingAgent, context.IsInputTerminal, command), isPiped: false);
         await process.WaitForExitAsync(cancel);
         return process.ExitCode;
     }
 
     /// <summary>Starts a command on the host of the tunnel, with pipes for its streams.</summary>
-    public Process StartCommand(string command) => Start(WithKnownHosts(Settings).CommandOnBastion(command), isPiped: true);
+    public Process StartCommand(string command) => Start(Settings.CommandOnBastion(command), isPiped: true);
 
     /// <summary>Opens a stream through the tunnel. The target is a TCP address (<c>host:port</c>) or the path of a unix socket on the bastion.</summary>
     /// <remarks>If the host stays silent, this stream fails, and only later ones go to the next host. No byte is sent twice.</remarks>
     public Stream Open(string target)
     {
         int used = _chosen;
-        var settings = WithKnownHosts(choices[used]);
-        var arguments = target.StartsWith('/') ? settings.SocketThroughTunnel(target) : settings.StreamThroughTunnel(target);
-        return new ProcessStream(StartTunnel(settings, arguments, target), PassOver);
+        var settings = Choices[used];
+        bool isSocket = target.StartsWith('/');
+        var arguments = isSocket ? settings.SocketThroughTunnel(target) : settings.StreamThroughTunnel(target);
+        return new ProcessStream(StartTunnel(settings, arguments, target), PassOver) { SkipsGreeting = isSocket };
 
         // Several streams can fail on one host, and must not skip the next one.
-        void PassOver() => Interlocked.CompareExchange(ref _chosen, (used + 1) % choices.Length, used);
+        void PassOver() => Interlocked.CompareExchange(ref _chosen, (used + 1) % Choices.Length, used);
     }
 
     /// <summary>Forwards a local port to <paramref name="target"/> until this object is disposed of.</summary>
@@ -75,7 +98,7 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
         int port = ((IPEndPoint)probe.LocalEndPoint!).Port;
         probe.Close();
         CloseForward();
-        _forwardArguments = WithKnownHosts(Settings).PortThroughTunnel(port, target);
+        _forwardArguments = Settings.PortThroughTunnel(port, target);
         _forward = StartTunnel(Settings, _forwardArguments, target);
         while (!await LoopbackPort.IsOpenAsync(port, cancel))
         {
@@ -97,10 +120,14 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
         _askDirectory?.Delete(recursive: true);
     }
 
-    /// <summary>The settings with the present content of the known hosts file.</summary>
-    private static SshSettings WithKnownHosts(SshSettings settings) => settings.IsStrict && File.Exists(settings.KnownHostsFile)
-        ? settings with { KnownHosts = [.. File.ReadLines(settings.KnownHostsFile)] }
-        : settings;
+    /// <summary>Returns null if the login works.</summary>
+    private async Task<string?> TryLoginAsync(SshLogin login, CancellationToken cancel)
+    {
+        var arguments = Settings.CommandOn(login, isForwardingAgent: false, isTerminal: false, "exit");
+        using var trial = StartTunnel(Settings, arguments, login.Host);
+        trial.Input.Close();
+        return await trial.WaitForExitAsync(cancel) == OwnFailure ? $"ssh could not log in to {login}" : null;
+    }
 
     /// <summary>
     /// With ControlMaster the port belongs to the master, which would keep etcd open to all local users after this command.

@@ -8,15 +8,17 @@ namespace Coreutil.Fleetctl.Ssh;
 internal sealed record SshSettings
 {
     public const int DefaultPort = 22;
+    public const string DefaultUser = "core";
 
-    public string Username { get; init; } = "core";
+    /// <summary>The user that was typed for all hosts, or null.</summary>
+    public string? Username { get; init; }
 
     public double TimeoutSeconds { get; init; } = 10;
 
+    /// <summary>The file in which ssh records new host keys.</summary>
     public string KnownHostsFile { get; init; } = "";
 
-    /// <summary>The lines of the known hosts file.</summary>
-    public ImmutableArray<string> KnownHosts { get; init; } = [];
+    public bool HasTypedKnownHosts { get; init; }
 
     public bool IsStrict { get; init; } = true;
 
@@ -29,34 +31,52 @@ internal sealed record SshSettings
     /// <summary>False if nobody can type a password, because stdin is no terminal.</summary>
     public bool CanAskPassword { get; init; }
 
-    /// <summary>The user may contain an @ too, as with ssh.</summary>
-    public (string User, string Host, int Port) Bastion
+    /// <summary>False if a connection must not use a login that another one has begun.</summary>
+    public bool MayShareLogin { get; init; } = true;
+
+    /// <summary>The login on the host of the tunnel. Until <see cref="LoginChoice"/> has set it, it has only what was typed.</summary>
+    public SshLogin Bastion
     {
-        get
-        {
-            var (host, port) = Split(Tunnel[(Tunnel.LastIndexOf('@') + 1)..]);
-            return (UserOf(Tunnel) ?? Username, host, port);
-        }
+        get => field ?? new(TypedUser ?? DefaultUser, TypedAddress.Host, TypedPort ?? DefaultPort);
+        init;
     }
+
+    /// <summary>The login of 0.6.0, or null if that is the same.</summary>
+    public SshLogin? Fallback { get; init; }
+
+    public string? TypedUser => UserOf(Tunnel) ?? Username;
+
+    public int? TypedPort => TypedAddress.Port;
+
+    /// <summary>The user may contain an @ too, as with ssh.</summary>
+    private (string Host, int? Port) TypedAddress => Split(Tunnel[(Tunnel.LastIndexOf('@') + 1)..]);
 
     /// <summary>Returns the user that a tunnel names, or null.</summary>
     public static string? UserOf(string tunnel) => tunnel.LastIndexOf('@') is > 0 and int end ? tunnel[..end] : null;
 
-    /// <summary>Splits an address. The default port is <paramref name="port"/>. An IPv6 address with a port must be in brackets.</summary>
-    public static (string Host, int Port) Split(string address, int port = DefaultPort)
+    /// <summary>Splits an address, which need not have a port. An IPv6 address with a port must be in brackets.</summary>
+    public static (string Host, int? Port) Split(string address)
     {
         int colon = address.LastIndexOf(':');
         bool hasPort = colon > 0 && (address[colon - 1] == ']' || address.IndexOf(':', StringComparison.Ordinal) == colon);
-        return hasPort && int.TryParse(address[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out int own)
-            ? (address[..colon].Trim('[', ']'), own)
-            : (address.Trim('[', ']'), port);
+        return hasPort && int.TryParse(address[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out int port)
+            ? (address[..colon].Trim('[', ']'), port)
+            : (address.Trim('[', ']'), null);
     }
 
+    /// <summary>Returns the warning that comes before the logins of 0.6.0 are tried.</summary>
+    public static string DescribeFallback(string reason, params IEnumerable<SshLogin> logins) =>
+        $"WARNING: {reason}\nWARNING: trying {string.Join(", ", logins)}, which ignores User and Port of ssh's configuration";
+
+    /// <summary>Returns these settings with the login of 0.6.0, as if the user had typed it.</summary>
+    public SshSettings WithFallback() =>
+        Fallback is null ? this : this with { Tunnel = $"{Fallback}", Bastion = Fallback, Fallback = null };
+
     /// <summary>Returns the ssh arguments for a command on a host, through the tunnel if there is one. An empty command opens a shell.</summary>
-    public ImmutableArray<string> CommandOn(string host, int port, bool isForwardingAgent, bool isTerminal, string command)
+    public ImmutableArray<string> CommandOn(SshLogin login, bool isForwardingAgent, bool isTerminal, string command)
     {
         var words = ImmutableArray.CreateBuilder<string>();
-        words.AddRange(Options(Username, host, port, isForwardingAgent));
+        words.AddRange(Options(login, isForwardingAgent));
         if (Tunnel.Length > 0)
         {
             // ssh replaces the tokens such as %h in the proxy command, and then runs it in a shell.
@@ -65,7 +85,7 @@ internal sealed record SshSettings
             words.AddRange("-o", $"ProxyCommand={string.Join(' ', jump.Select(ShellWord.Quote))}");
         }
 
-        words.AddRange(To(host, port, [isTerminal ? "-t" : "-T"]));
+        words.AddRange(To(login.Host, login.Port, [isTerminal ? "-t" : "-T"]));
         if (command.Length > 0)
         {
             words.Add(command);
@@ -74,9 +94,9 @@ internal sealed record SshSettings
         return words.ToImmutable();
     }
 
-    /// <summary>Returns the ssh arguments for a command in a login of its own, because a shared one keeps the user's old groups.</summary>
+    /// <summary>Returns the ssh arguments for a command that may change the user's groups, so it begins no shared login.</summary>
     public ImmutableArray<string> CommandOnBastion(string command) =>
-        ToBastion(["-T", "-o", "ControlPath=none", "-o", "ServerAliveInterval=5"]).Add(command);
+        ToBastion(["-T", "-o", "ControlMaster=no", "-o", "ServerAliveInterval=5"]).Add(command);
 
     /// <summary>Returns the ssh arguments for a stream from the bastion to a TCP address (<c>host:port</c>).</summary>
     public ImmutableArray<string> StreamThroughTunnel(string target) => ToBastion(["-W", target]);
@@ -99,37 +119,38 @@ internal sealed record SshSettings
     /// <summary>Without a terminal ssh would send empty passwords, and a server may lock out an address that fails repeatedly.</summary>
     private string[] BastionOptions() =>
     [
-        .. Options(Bastion.User, Bastion.Host, Bastion.Port, isForwardingAgent: false),
+        .. Options(Bastion, isForwardingAgent: false),
         "-o", $"NumberOfPasswordPrompts={(CanAskPassword ? "1" : "0")}",
         .. HasAlternative ? (string[])["-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3"] : [],
+        .. MayShareLogin ? [] : (string[])["-o", "ControlPath=none"],
     ];
 
-    private string[] Options(string user, string host, int port, bool isForwardingAgent) =>
+    private string[] Options(SshLogin login, bool isForwardingAgent) =>
     [
-        "-l", user,
-        .. PrefersEcdsa(host, port) ? (string[])["-o", "HostKeyAlgorithms=^ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521"] : [],
+        "-l", login.User,
+        .. login.IdentityFiles.SelectMany(file => (string[])["-i", file]),
+        .. login.HasRemoteCommand ? (string[])["-o", "RemoteCommand=none"] : [],
+        .. login.PrefersEcdsa ? (string[])["-o", "HostKeyAlgorithms=^ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521"] : [],
         "-o", string.Create(CultureInfo.InvariantCulture, $"ConnectTimeout={Math.Max(1, Math.Ceiling(TimeoutSeconds))}"),
         "-o", $"ForwardAgent={(isForwardingAgent ? "yes" : "no")}",
         "-o", "GlobalKnownHostsFile=/dev/null",
-        .. IsStrict
-            ? (string[])["-o", KnownHostsOption(), "-o", "StrictHostKeyChecking=ask", "-o", "HashKnownHosts=no", "-o", "CheckHostIP=no"]
-            : ["-o", "UserKnownHostsFile=/dev/null", "-o", "StrictHostKeyChecking=no", "-o", "LogLevel=ERROR"],
+        .. HostKeyOptions(login).SelectMany(option => (string[])["-o", option]),
     ];
 
-    /// <summary>Upstream fleetctl asks for an ECDSA key first. If the known hosts file has only keys of other types for this host, accept these.</summary>
-    private bool PrefersEcdsa(string host, int port)
-    {
-        string name = port == DefaultPort ? host : string.Create(CultureInfo.InvariantCulture, $"[{host}]:{port}");
-        string[] types = [.. KnownHosts.Select(line => line.Split(' ')).Where(words => words.Length > 1 && words[0].Split(',').Contains(name)).Select(words => words[1])];
-        return types.Length == 0 || types.Any(type => type.StartsWith("ecdsa", StringComparison.Ordinal));
-    }
+    private string[] HostKeyOptions(SshLogin login) => IsStrict
+        ? [KnownHostsOption(login), "StrictHostKeyChecking=ask", "HashKnownHosts=no", "CheckHostIP=no"]
+        : ["UserKnownHostsFile=/dev/null", "StrictHostKeyChecking=no", "LogLevel=ERROR"];
+
+    /// <summary>ssh records a new key in the first file.</summary>
+    private string KnownHostsOption(SshLogin login) =>
+        $"UserKnownHostsFile={string.Join(' ', login.OtherKnownHosts.Prepend(KnownHostsFile).Select(QuoteFile))}";
 
     /// <summary>ssh divides the value into several files at blanks, and reads quotes and backslashes (ssh_config(5)).</summary>
-    private string KnownHostsOption()
+    private static string QuoteFile(string path)
     {
-        string file = WithoutTokens(KnownHostsFile);
+        string file = WithoutTokens(path);
         string escaped = file.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
-        return file.AsSpan().ContainsAny(" \t\"'\\#") ? $"UserKnownHostsFile=\"{escaped}\"" : $"UserKnownHostsFile={file}";
+        return file.AsSpan().ContainsAny(" \t\"'\\#") ? $"\"{escaped}\"" : file;
     }
 
     private static string WithoutTokens(string text) => text.Replace("%", "%%", StringComparison.Ordinal);

@@ -49,7 +49,8 @@ internal sealed class TunnelProcess : IDisposable
 
         if (Says("Failed dialing remote address") && Says("permission denied"))
         {
-            return $"{user} may not use {target} on {host}: add the user to the socket's group ('coreutil setup --group')";
+            string shared = settings.Bastion.IsShared ? $", and end the shared login with 'ssh -O exit {user}@{host}'" : "";
+            return $"{user} may not use {target} on {host}: add the user to the socket's group ('coreutil setup --group'){shared}";
         }
 
         if (Says("Failed dialing remote address") || Says("stdio forwarding failed"))
@@ -65,6 +66,15 @@ internal sealed class TunnelProcess : IDisposable
         };
 
         bool Says(string words) => said.Contains(words, StringComparison.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Drops the output, and returns the exit code of ssh.</summary>
+    public async Task<int> WaitForExitAsync(CancellationToken cancel)
+    {
+        var dropped = Output.CopyToAsync(Stream.Null, cancel).EndAsync();
+        await _process.WaitForExitAsync(cancel);
+        await Waiting.AnyAsync(_context.Time, _lastWords, cancel, Task.WhenAll(dropped, _relay));
+        return _process.ExitCode;
     }
 
     /// <summary>Waits for the end of ssh, and returns its cause.</summary>

@@ -21,8 +21,8 @@ internal static class GuideSite
         systemctl stop docker.socket docker containerd
         """;
 
-    // Only the first host gets a CA, but no host may call Let's Encrypt.
-    private const string UseStandIns = """
+    /// <summary>Only the first host gets a CA, but no host may call Let's Encrypt.</summary>
+    public const string UseStandIns = """
         set -e
         mkdir -p /etc/docker
         echo '{ "insecure-registries": ["http://10.0.0.8:5000"], "registry-mirrors": ["http://10.0.0.8:5000"] }' >/etc/docker/daemon.json

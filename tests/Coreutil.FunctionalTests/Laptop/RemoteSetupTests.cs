@@ -12,20 +12,20 @@ public sealed class RemoteSetupTests
 {
     private const string Setup = "fleetctl setup --release /root/release";
 
-    // The first call of each step on each of $CUT_HOSTS loses its connection, and so do the later calls of that run.
-    private const string CuttingSsh = """
+    // Runs its arguments. The first time that they begin a step on one of $CUT_HOSTS, all their connections break.
+    private const string Cutter = """
         #!/bin/bash
-        [ ! -e /root/is-cut ] || exit 255
-        [[ ${@: -2:1} =~ $CUT_HOSTS ]] || exec /usr/bin/ssh "$@"
-        cat >/root/input
-        step=$({ echo "${@: -2}"; tail -n 1 /root/input | sed 's/NODE_TOKEN=[^;]*//'; } | md5sum)
-        if grep -qsF -- "$step" /root/steps; then exec /usr/bin/ssh "$@" </root/input; fi
-        echo "$step" >>/root/steps
-        touch /root/is-cut
-        /usr/bin/ssh "$@" < <(head -c 5M /root/input) >/dev/null 2>/root/said &
-        for _ in {1..50}; do sleep 0.1; [ ! -s /root/said ] && [ -n "$(jobs -r)" ] || break; done
-        kill -9 $! 2>/dev/null
-        exit 255
+        exec 3< <(exec "$@")
+        setup=$!
+        while IFS= read -r line <&3; do
+          echo "$line"
+          step=${line#*] }
+          [[ $line = \[* && ${step%%:*} =~ $CUT_HOSTS ]] && ! grep -qsxF -- "$step" /root/steps || continue
+          echo "$step" >>/root/steps
+          [[ $step = *install* ]] && sleep 0.1 || sleep 1
+          ! pkill -KILL -P $setup -x ssh || touch /root/is-cut
+        done
+        wait $setup
         """;
 
     private static bool IsLongRun => TestSetting.Of("COREUTIL_SOAK", 0) == 1;
@@ -163,12 +163,12 @@ public sealed class RemoteSetupTests
 
     /// <summary>Each run may fail only by its cut. CI cuts only the steps of one host that joins.</summary>
     private static Task<string> RepeatThroughCutsAsync(NspawnHost laptop, string command) => TypeAsync(laptop, $"""
-        install -D /dev/stdin /root/cutting/ssh <<'END'
-        {CuttingSsh}
+        install /dev/stdin /root/cut <<'END'
+        {Cutter}
         END
         export CUT_HOSTS={(IsLongRun ? "." : "n2")}
-        until PATH=/root/cutting:$PATH {command}; do rm /root/is-cut || exit; done
-        wc -l /root/steps && test $(wc -l </root/steps) -gt {(IsLongRun ? 15 : 4)}
+        until /root/cut {command}; do rm /root/is-cut || exit; done
+        cat /root/steps && test $(wc -l </root/steps) -ge {(IsLongRun ? 7 : 2)}
         """);
 
     private static async Task<NspawnHost> BootLaptopAsync(HostNetwork network, string client)

@@ -41,6 +41,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(MatrixTests), Turn: nameof(FailoverSite)),
         new(Pace.Long, typeof(CalmTests), Turn: nameof(FailoverSite)),
         new(Pace.Long, typeof(RemoteSetupTests)),
+        new(Pace.Long, typeof(RentedServerTests)),
         new(Pace.Long, typeof(PreviewTests)),
         new(Pace.Long, typeof(ExampleTests)),
         new(Pace.Long, typeof(FeedsTests)),

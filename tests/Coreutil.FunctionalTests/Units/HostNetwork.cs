@@ -70,7 +70,8 @@ internal sealed class HostNetwork : IAsyncDisposable
         return await BootFromAsync(root, number, name: null, [.. binds, $"{await Published.Release}:/root/release"]);
     }
 
-    private async Task<NspawnHost> BootFromAsync(string? root, int number, string? name, string[] binds)
+    /// <summary>Like <see cref="BootAsync"/>, with another root directory than that of the network.</summary>
+    public async Task<NspawnHost> BootFromAsync(string? root, int number, string? name, params string[] binds)
     {
         name ??= string.Create(CultureInfo.InvariantCulture, $"n{number}");
         var host = await NspawnHost.StartAsync(

@@ -41,6 +41,13 @@ internal static class EarlierRelease
             """);
     }
 
+    /// <summary>Writes a directory for <c>fleetctl setup --release</c>, and puts the program there too.</summary>
+    public static Task PackAsync(string directory) => Published.ShellAsync($"""
+        mkdir -p {directory}; cd {directory}; cp {_files}/usr/lib/coreutil/install.sh {FindBinary()} .
+        archive=coreutil-$(./coreutil --version | head -n 1 | cut -d' ' -f2)-linux-x64.tar.gz
+        (cd {_files}; find usr ! -type d | tar -c -T -) | gzip -1 >$archive; sha256sum $archive >$archive.sha256
+        """);
+
     /// <summary>Prints nothing and succeeds if a process runs the installed program.</summary>
     public static string RunsInstalled(string processId) => $"cmp /usr/bin/coreutil /proc/{processId}/exe";
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -29,6 +30,27 @@ public sealed class AgentTasksTests
         }
 
         Assert.Equal(tasks, string.Join(' ', AgentTasks.Plan(desired, current).Select(task => task.GetType().Name)));
+    }
+
+    [Theory]
+    [InlineData("192.0.2.1", "10.0.0.1", false, "Unload Load Start")]
+    [InlineData("127.0.0.2", "127.0.0.3", false, "Unload Load Start")]
+    [InlineData("10.0.0.1", "10.0.0.1", false, "")]
+    [InlineData("10.0.0.1", "127.0.0.1", false, "")]
+    [InlineData(null, "10.0.0.1", false, "")]
+    [InlineData("10.0.0.1", null, false, "")]
+    [InlineData("192.0.2.1", "10.0.0.1", true, "")]
+    public void A_service_is_loaded_again_for_a_new_address(string? loadedAt, string? address, bool isCommand, string tasks)
+    {
+        var unit = new LocalUnit("00", IsLaunched: true) { PublishedAt = Parse(loadedAt), IsOneTime = isCommand };
+        var current = new Dictionary<string, LocalUnit> { ["a.service"] = unit };
+
+        var planned = AgentTasks.Plan([new("a.service", "00", TargetState.Launched)], current, Parse(address));
+
+        Assert.Equal(tasks, string.Join(' ', planned.Select(task => task.GetType().Name)));
+        Assert.All(planned.OfType<AgentTask.Unload>(), unload => Assert.True(unload.IsRenewing));
+
+        static IPAddress? Parse(string? text) => text is null ? null : IPAddress.Parse(text);
     }
 
     [Fact]

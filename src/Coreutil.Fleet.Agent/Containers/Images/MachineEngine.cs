@@ -76,7 +76,11 @@ public sealed class MachineEngine(FleetConfig config)
         try
         {
             string path = Path.GetFullPath(Path.Combine(directory, AttachCommand.Program));
-            AtomicFile.Write(path, program, Disk.Public);
+            if (!IsInstalled(path, program))
+            {
+                AtomicFile.Write(path, program, Disk.Public);
+            }
+
             return path;
         }
         catch (Exception failure) when (Disk.IsFailure(failure))
@@ -84,6 +88,12 @@ public sealed class MachineEngine(FleetConfig config)
             return null;
         }
     }
+
+    /// <summary>
+    /// The running units would otherwise have a deleted program, which tools such as needrestart take for an outdated one.
+    /// </summary>
+    private static bool IsInstalled(string path, byte[] program) =>
+        File.Exists(path) && File.GetUnixFileMode(path) == Disk.Public && File.ReadAllBytes(path).AsSpan().SequenceEqual(program);
 
     private EngineClient? Locate(ContainerEngine engine) => LocateProgram(EngineClient.Of(engine, config.DockerEndpoint));
 }

@@ -44,6 +44,15 @@ public sealed record ImageVolumes(string Owner, VolumeLife Life)
         return [.. paths.Distinct().Where(path => !targets.Any(target => MayBe(target, path)))];
     }
 
+    /// <summary>Returns the writable volume that is nearest above or below a declared path, and so was probably meant for it.</summary>
+    public static ContainerVolume? FindNearMiss(IEnumerable<ContainerVolume> volumes, string path)
+    {
+        var related = volumes.Where(one => one.IsWritable && (IsBelow(Clean(one.Target), path) || IsBelow(path, Clean(one.Target))));
+        return related.MinBy(volume => Math.Abs(Clean(volume.Target).Length - path.Length));
+
+        static bool IsBelow(string inner, string outer) => inner.StartsWith($"{outer}/", StringComparison.Ordinal);
+    }
+
     internal static VolumeLife? Parse(string text) => text switch
     {
         "same-image" => VolumeLife.SameImage,

@@ -33,7 +33,7 @@ public sealed record OperationRequest(OperationKind Kind)
 
     public bool IsDryRun { get; init; }
 
-    /// <summary>A reboot skips the machines without /run/reboot-required.</summary>
+    /// <summary>A reboot skips the machines that need none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool OnlyIfRequired { get; init; }
 

@@ -4,13 +4,13 @@ using Coreutil.Cluster.Join;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Core.Linux;
-using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleetctl.Setup.Options;
 
 namespace Coreutil.Applets.Membership;
 
 /// <summary>The options that node and setup share.</summary>
-internal sealed class MemberOptions(string applet)
+internal sealed class MemberOptions(string applet) : MachineOptions
 {
     public Option<string> Address { get; } = new("--address") { Description = "address where other members reach this machine (default: that of the default route)" };
 
@@ -22,31 +22,10 @@ internal sealed class MemberOptions(string applet)
         Description = $"the token that 'coreutil {applet} invite' has printed there; {JoinToken.Variable} keeps it from other users",
     };
 
-    public Option<string> Metadata { get; } = new("--metadata") { Description = "metadata of this machine, which units can ask for: k=v,k=v" };
-
     public Option<bool> Force { get; } = new("--force") { Description = "with --join: leave an earlier cluster, and move its data aside" };
 
     public Option<string> Wait { get; } =
         new("--wait") { Description = "with --join: try again for this time, such as 10m, while the network or the cluster is not ready" };
-
-    public Option<string> Metrics { get; } =
-        new("--metrics") { Description = "serve /metrics for Prometheus at ADDRESS:PORT, and nothing else" };
-
-    public Option<string> Group { get; } =
-        new("--group") { Description = "let this group use fleetctl, which makes it root on all machines" };
-
-    public Option<bool> EnableV3 { get; } = new("--enable-v3") { Description = "switch etcd's v3 API on for the whole cluster, for good" };
-
-    public Option<bool> ClosePorts { get; } =
-        new("--private-ports") { Description = "block outside access to every Port= in the cluster; =false allows it again" };
-
-    public Option<string> AllowPorts { get; } = new("--private-ports-allow")
-    {
-        Description = "other addresses or networks that may reach the private ports, comma-separated",
-        HelpName = "ADDRESSES",
-    };
-
-    public IngressOptions Ingress { get; } = new();
 
     public static Option<bool> CreateWorker() =>
         new("--worker") { Description = "invite a machine that runs units, but is no member of etcd and cannot change the cluster" };
@@ -61,10 +40,9 @@ internal sealed class MemberOptions(string applet)
             return Refuse($"--address {text} is no IP address");
         }
 
-        string? metadata = parsed.GetValue(Metadata);
-        if (metadata?.Split(',', StringSplitOptions.RemoveEmptyEntries).FirstOrDefault(IsNoPair) is { } word)
+        if (FindError(parsed) is { } error)
         {
-            return Refuse($"--metadata {word} is no KEY=VALUE");
+            return Refuse(error);
         }
 
         string token = parsed.GetValue(Token) ?? context.Variable(JoinToken.Variable) ?? "";
@@ -86,43 +64,21 @@ internal sealed class MemberOptions(string applet)
             target = target with { Patience = patience };
         }
 
-        string? metrics = parsed.GetValue(Metrics);
-        IPEndPoint? endpoint = null;
-        if (metrics is { Length: > 0 } && !MetricsAddress.TryParse(metrics, out endpoint, out string? refusal))
-        {
-            return Refuse($"--metrics {refusal}");
-        }
-
         string? group = parsed.GetValue(Group);
         if (!isRestart && group is { Length: > 0 } && new UserDatabase().TryFindGroup(group) is null)
         {
             return Refuse($"--group {group} is not in /etc/group: create it with groupadd, or give its number");
         }
 
-        string[]? allowed = parsed.GetValue(AllowPorts)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        if (allowed?.FirstOrDefault(one => PrivatePorts.ParseNetwork(one) is null) is { } wrong)
+        string? metrics = parsed.GetValue(Metrics);
+        string[]? allowed = ReadAllowed(parsed);
+        return new(target, address, parsed.GetValue(Metadata))
         {
-            return Refuse($"--private-ports-allow {wrong} is neither an IP address nor a network such as 10.0.0.0/24");
-        }
-
-        bool? closesPorts = parsed.GetResult(ClosePorts) is { Implicit: false } ? parsed.GetValue(ClosePorts) : null;
-        Dictionary<string, string> ingress;
-        try
-        {
-            ingress = Ingress.Read(parsed);
-        }
-        catch (FleetStartException invalid)
-        {
-            return Refuse(invalid.Message);
-        }
-
-        return new(target, address, metadata)
-        {
-            Ingress = ingress,
+            Ingress = Ingress.Read(parsed),
             IsForced = parsed.GetValue(Force),
-            Metrics = endpoint?.ToString() ?? metrics,
+            Metrics = MetricsAddress.TryParse(metrics ?? "", out var endpoint, out _) ? $"{endpoint}" : metrics,
             Group = group,
-            Ports = new(closesPorts, allowed is null ? null : string.Join(',', allowed)),
+            Ports = new(ReadSwitch(parsed, ClosePorts), allowed is null ? null : string.Join(',', allowed)),
             EnablesV3 = parsed.GetValue(EnableV3),
         };
 
@@ -132,7 +88,4 @@ internal sealed class MemberOptions(string applet)
             return null;
         }
     }
-
-    /// <summary>Metadata goes into a file of variables, where line breaks, quotes and backslashes would change other settings.</summary>
-    private static bool IsNoPair(string text) => text.IndexOf('=', StringComparison.Ordinal) < 1 || text.AsSpan().ContainsAny("\n\r\\\"'");
 }

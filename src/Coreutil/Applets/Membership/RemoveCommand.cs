@@ -11,6 +11,7 @@ using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Setup.Options;
 
 namespace Coreutil.Applets.Membership;
 
@@ -33,7 +34,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         var (force, yes) = (CreateForce(), CreateYes());
         var now = new Option<bool>("--now") { Description = "revoke the machine without a drain, as after a break-in" };
         var data = new Option<bool>("--with-data") { Description = "also move units that have Backup=, together with their data" };
-        var missing = CreateAcceptMissing();
+        var missing = SetupOptions.CreateAcceptMissing();
         var command = new Command("remove", "drain a machine, remove it, and revoke its machine key")
         {
             machine, force, now, yes, data, missing,
@@ -62,9 +63,6 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         new("--force") { Description = "continue even if the machine has sticky units or data, or the drain fails" };
 
     public static Option<bool> CreateYes() => new("--yes", "-y") { Description = "do not ask, even on a terminal" };
-
-    public static Option<bool> CreateAcceptMissing() =>
-        new("--accept-missing") { Description = "go on without what an earlier reboot, setup or removal has left down" };
 
     internal async Task RemoveAsync(string text, bool drains, bool asks)
     {

@@ -6,6 +6,7 @@ using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
+using Coreutil.Fleetctl.Setup.Options;
 
 namespace Coreutil.Applets.Setup;
 
@@ -22,11 +23,11 @@ internal static class SetupApplet
         ManSection = 8,
         CreateCommand = CreateCommand,
         Style = CommandLineStyle.ModernWith(new("""
-            Common options: --ingress --private-ports --acme-email --backup --address --group
+            Common options: --ingress --private-ports --acme-email --backup --fence --address --group
             Joining and upgrading: --join --token --wait --force --rolling --accept-missing
             The ingress: --ingress-ports --ingress-trusted-proxies --ingress-proxy-protocol --ingress-log --acme-url
             An existing etcd 3: --etcd --etcd-ca-file --etcd-cert-file --etcd-key-file --etcd-user --etcd-password-file
-            Machines: list check invite token remove leave
+            Machines: list check invite token remove leave downgrade
             Backups: backup restore
             $ coreutil setup --ingress --private-ports --acme-email you@example.com
             $ coreutil setup invite --machines 2
@@ -39,22 +40,11 @@ internal static class SetupApplet
         var member = new MemberOptions(Declaration.Name);
         var etcd = new EtcdOptions();
         member.Force.Description = $"restart etcd even if that costs the quorum; {member.Force.Description}";
-        var bridges = new Option<string?>("--etcd-for-containers")
-        {
-            Description = "bridges, such as docker0, whose containers may read etcd on port 4001, and write all keys but those of fleet",
-            HelpName = "BRIDGES",
-        };
-        var backup = new Option<string?>("--backup")
-        {
-            Description = "send the cluster's daily backups to the restic repository in this secret",
-            HelpName = "SECRET",
-        };
-        var isRolling = new Option<bool>("--rolling") { Description = "take turns with other members, and wait for the cluster's health" };
-        var acceptsMissing = RemoveCommand.CreateAcceptMissing();
+        var own = new SetupOptions();
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group, member.EnableV3,
-            member.Wait, member.ClosePorts, member.AllowPorts, bridges, backup, isRolling, acceptsMissing,
+            member.Wait, member.ClosePorts, member.AllowPorts,
             CreateInvite(context),
             new TokenCommand(context, Declaration.Name, FindPlace, _ => "coreutil setup").Create(),
             LeaveCommand.Create(context, Declaration.Name, FindPlace),
@@ -63,8 +53,9 @@ internal static class SetupApplet
             ListCommand.Create(context, Declaration.Name, FindPlace),
             BackupCommand.Create(context, Declaration.Name, BackupSteps.SetupDirectory, BackUpAsync, canRepair: true),
             RestoreSetupCommand.Create(context, Declaration.Name),
+            DowngradeCommand.Create(context, Declaration.Name),
         };
-        Array.ForEach(etcd.All, root.Add);
+        Array.ForEach([.. own.All, .. etcd.All], root.Add);
         member.Ingress.All.ToList().ForEach(root.Add);
         root.SetAction(async (parsed, cancel) => member.TryRead(parsed, context) is { } choices
             ? await TryAsync(context, () => SetUpAsync(choices, parsed, cancel), cancel)
@@ -78,11 +69,23 @@ internal static class SetupApplet
         }
 
         Task SetUpAsync(MemberChoices choices, ParseResult parsed, CancellationToken cancel) => SetupCommand.RunAsync(
-            context, Complete(choices, parsed), parsed.GetValue(backup), parsed.GetValue(isRolling),
-            parsed.GetValue(acceptsMissing), cancel);
+            context, Complete(choices, parsed), parsed.GetValue(own.Backup), parsed.GetValue(own.Rolling),
+            parsed.GetValue(own.AcceptMissing), cancel);
 
-        MemberChoices Complete(MemberChoices choices, ParseResult parsed) =>
-            choices with { Etcd = etcd.Read(parsed), Bridges = parsed.GetValue(bridges) };
+        MemberChoices Complete(MemberChoices choices, ParseResult parsed)
+        {
+            if (own.FindError(parsed) is { } error)
+            {
+                throw new WrongOptionException(error);
+            }
+
+            return choices with
+            {
+                Etcd = etcd.Read(parsed),
+                Bridges = parsed.GetValue(own.Bridges),
+                Fences = MachineOptions.ReadSwitch(parsed, own.Fence),
+            };
+        }
     }
 
     private static Command CreateInvite(AppletContext context)

@@ -4,7 +4,6 @@ using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Rolling;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Applets.Setup;
 
@@ -14,11 +13,6 @@ internal static class SetupCommand
     internal static async Task RunAsync(
         AppletContext context, MemberChoices choices, string? backupSecret, bool isRolling, bool acceptsMissing, CancellationToken cancel)
     {
-        if (backupSecret is { Length: > 0 } && !SecretVersion.IsName(backupSecret))
-        {
-            throw new WrongOptionException($"--backup is not {SecretVersion.FormOfName}");
-        }
-
         if (acceptsMissing && !isRolling)
         {
             throw new WrongOptionException("--accept-missing needs --rolling, because only such a run waits for the cluster");

@@ -8,17 +8,19 @@ public sealed class SshSettingsTests
     private static readonly SshSettings _settings = new() { KnownHostsFile = "/home/me/.fleetctl/known_hosts", TimeoutSeconds = 2.5 };
 
     [Theory]
-    [InlineData("10.0.0.1", "10.0.0.1", 22)]
+    [InlineData("10.0.0.1", "10.0.0.1", null)]
     [InlineData("10.0.0.1:2222", "10.0.0.1", 2222)]
     [InlineData("bastion:22", "bastion", 22)]
     [InlineData("[fe80::1]:2222", "fe80::1", 2222)]
-    [InlineData("fe80::1", "fe80::1", 22)]
-    public void An_address_may_contain_its_port(string address, string host, int port) => Assert.Equal((host, port), SshSettings.Split(address));
+    [InlineData("fe80::1", "fe80::1", null)]
+    public void An_address_may_contain_its_port(string address, string host, int? port) =>
+        Assert.Equal((host, port), SshSettings.Split(address));
 
     [Fact]
     public void Strict_checking_prompts_and_saves_keys_in_fleetctls_own_file()
     {
-        string words = string.Join(' ', _settings.CommandOn("10.0.0.1", 2222, isForwardingAgent: true, isTerminal: false, "uptime -p"));
+        var login = new SshLogin("core", "10.0.0.1", 2222);
+        string words = string.Join(' ', _settings.CommandOn(login, isForwardingAgent: true, isTerminal: false, "uptime -p"));
 
         Assert.Equal(
             "-l core -o HostKeyAlgorithms=^ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521 -o ConnectTimeout=3 -o ForwardAgent=yes -o GlobalKnownHostsFile=/dev/null -o UserKnownHostsFile=/home/me/.fleetctl/known_hosts"
@@ -26,24 +28,25 @@ public sealed class SshSettingsTests
             words);
     }
 
-    // Upstream fleetctl's client requests an ECDSA key. ssh would request an Ed25519 key, and a change of the host's ECDSA key would go unnoticed.
-    [Theory]
-    [InlineData("", true)]
-    [InlineData("10.0.0.1 ssh-ed25519 AAAA", false)]
-    [InlineData("10.0.0.1 ecdsa-sha2-nistp256 AAAA", true)]
-    [InlineData("10.0.0.2,10.0.0.1 ssh-rsa AAAA", false)]
-    [InlineData("[10.0.0.1]:2222 ssh-ed25519 AAAA", true)]
-    public void The_client_requests_the_key_type_that_it_knows_of_a_host(string known, bool isEcdsaAsked)
+    [Fact]
+    public void What_the_configuration_adds_reaches_ssh()
     {
-        var words = (_settings with { KnownHosts = [known] }).CommandOn("10.0.0.1", 22, false, false, "true");
+        var login = new SshLogin("admin", "web1", 2222)
+        {
+            OtherKnownHosts = ["/a b/known"], PrefersEcdsa = false, IdentityFiles = ["~/.ssh/web"], HasRemoteCommand = true,
+        };
 
-        Assert.Equal(isEcdsaAsked, words.Any(word => word.StartsWith("HostKeyAlgorithms=^ecdsa", StringComparison.Ordinal)));
+        string words = string.Join(' ', _settings.CommandOn(login, isForwardingAgent: false, isTerminal: false, "true"));
+
+        Assert.StartsWith("-l admin -i ~/.ssh/web -o RemoteCommand=none -o ConnectTimeout=3 ", words, StringComparison.Ordinal);
+        Assert.Contains("UserKnownHostsFile=/home/me/.fleetctl/known_hosts \"/a b/known\" ", words, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Without_strict_checking_no_key_is_checked_or_saved()
     {
-        string words = string.Join(' ', (_settings with { IsStrict = false }).CommandOn("10.0.0.1", 22, isForwardingAgent: false, isTerminal: true, ""));
+        var settings = _settings with { IsStrict = false };
+        string words = string.Join(' ', settings.CommandOn(new("core", "10.0.0.1", 22), isForwardingAgent: false, isTerminal: true, ""));
 
         Assert.Contains("-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no", words, StringComparison.Ordinal);
         Assert.EndsWith("-t -p 22 -- 10.0.0.1", words, StringComparison.Ordinal);
@@ -52,7 +55,8 @@ public sealed class SshSettingsTests
     [Fact]
     public void A_tunnel_is_a_proxy_with_the_same_options()
     {
-        var words = (_settings with { IsStrict = false, Tunnel = "bastion:2200", Username = "me" }).CommandOn("10.0.0.1", 22, false, false, "true");
+        var settings = _settings with { IsStrict = false, Tunnel = "bastion:2200", Username = "me" };
+        var words = settings.CommandOn(new("core", "10.0.0.1", 22), false, false, "true");
         string proxy = Assert.Single(words, word => word.StartsWith("ProxyCommand=", StringComparison.Ordinal));
 
         Assert.StartsWith("ProxyCommand='ssh' '-l' 'me' ", proxy, StringComparison.Ordinal);

@@ -213,7 +213,7 @@ public sealed class TypedInputTests : IDisposable
     [Fact]
     public void The_known_hosts_file_stays_one_path_for_ssh()
     {
-        var words = new SshSettings { KnownHostsFile = "/my files/100%", Tunnel = "b" }.CommandOn("h", 22, false, false, "");
+        var words = new SshSettings { KnownHostsFile = "/my files/100%", Tunnel = "b" }.CommandOn(new("core", "h", 22), false, false, "");
 
         Assert.Contains("UserKnownHostsFile=\"/my files/100%%\"", words);
         Assert.Contains(words, word => word.Contains("'UserKnownHostsFile=\"/my files/100%%%%\"'", StringComparison.Ordinal));

@@ -87,6 +87,11 @@ public sealed class ImagePinsTests : IAsyncLifetime
     [InlineData("[X-Fleet]\nOnce=true", 6, "^WARNING: .* each run leaves a new volume.*$")]
     [InlineData("[X-Fleet]\nImageVolumes=same-image", 6, "^$")]
     [InlineData("Volume=own:/data", 6, "^$")]
+    [InlineData("Volume=own:/data/db:z", 6, "outside Volume=own:/data/db:z: write Volume=own:/data:z, .*ImageVolumes=keep")]
+    [InlineData("Volume=own:/data/db\n[X-Fleet]\nBackup=vault", 6, "write Volume=own:/data, which moves its files there$")]
+    [InlineData("Volume=/etc/db:/data/db:ro", 6, "which a new image or machine finds empty")]
+    [InlineData("Volume=own:/database", 6, "which a new image or machine finds empty")]
+    [InlineData("[X-Fleet]\nBackup=vault", 6, "which its backups leave out: add Volume=NAME:/data")]
     public async Task Data_that_the_file_does_not_keep_gets_one_warning_for_all_instances(string lines, int revision, string expected)
     {
         _fleetd.Revision = revision;
@@ -96,6 +101,17 @@ public sealed class ImagePinsTests : IAsyncLifetime
         await PinAsync(lines, "web@2.service");
 
         Assert.Matches(expected, _warnings.ToString());
+    }
+
+    [Fact]
+    public async Task The_corrected_line_has_the_nearest_volume_under_the_name_that_the_user_wrote()
+    {
+        _fleetd.Engine.Describe("'Config': { 'Volumes': { '/var/lib/db/data': {} } }");
+        var prefixed = Stored("Volume=shop-all:/var\nVolume=shop-own:/var/lib/db");
+
+        await _pins.PinAsync(Unit, prefixed, Cancel, written: Stored("Volume=all:/var\nVolume=own:/var/lib/db"));
+
+        Assert.Contains("write Volume=own:/var/lib/db/data,", _warnings.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

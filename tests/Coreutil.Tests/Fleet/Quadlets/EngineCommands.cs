@@ -35,10 +35,10 @@ internal static class EngineCommands
 
     public static string Load(
         UnitFile stored, ContainerEngine engine, int? port = null, ContainerVariables? secrets = null, ProvidedImage? image = null,
-        bool hasSystemd = true, string? fetched = null)
+        bool hasSystemd = true, string? fetched = null, string? address = "10.0.0.1")
     {
         var supplies = new ContainerSupplies(
-            new(engine, ["/bin/engine"]), [], secrets ?? new([], [], null), new("m1", "10.0.0.1", hasSystemd))
+            new(engine, ["/bin/engine"]), [], secrets ?? new([], [], null), new("m1", address, hasSystemd))
         {
             Image = image ?? new(),
         };

@@ -1,6 +1,7 @@
 using System.Text;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
+using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Secrets;
@@ -58,6 +59,19 @@ public sealed class ContainerSuppliesTests : ISecretSource, IDisposable
 
         var status = FileStatus.Of(_files.MountsOf(unit).Single().Source)!.Value;
         Assert.Equal((user, group), (status.User, status.Group));
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1", "10.0.0.1")]
+    [InlineData("[fd00::1]", "fd00::1")]
+    [InlineData(null, null)]
+    public void The_loaded_file_tells_the_address_of_its_own_port(string? address, string? found)
+    {
+        var stored = Stored("PublishPort=127.0.0.1:9000:9000\n[X-Fleet]\nPort=80");
+
+        string loaded = Load(stored, ContainerEngine.Docker, port: 20001, address: address);
+
+        Assert.Equal(found, LoadedText.PublishedAddressOf(loaded)?.ToString());
     }
 
     [Fact]

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using Coreutil.Fleet.Settings;
 
-namespace Coreutil.Applets.Membership;
+namespace Coreutil.Fleetctl.Setup.Options;
 
 /// <summary>The options of <see cref="IngressConfig"/> for node and setup.</summary>
-internal sealed class IngressOptions
+public sealed class IngressOptions
 {
     private readonly Dictionary<string, Option> _options = IngressConfig.Options.ToDictionary(option => option.Name, Create);
 

@@ -1,0 +1,101 @@
+using System.Net;
+using Coreutil.Core.Net;
+using Coreutil.Fleet.Hosts;
+
+namespace Coreutil.Fleetctl.Setup;
+
+/// <summary>Foresees the address that each host will have in the cluster, and finds those that cannot work together.</summary>
+internal sealed class AddressPlan(SetupPlan plan)
+{
+    /// <summary>No host has this address, so the way to it is the default route.</summary>
+    public const string Outside = "192.0.2.1";
+
+    /// <summary>The cluster's setting of <c>--private-ports</c> before the command.</summary>
+    public PrivatePorts PresentPorts =>
+        plan.Order.SelectMany(host => host.All("allowed")).FirstOrDefault() is { } allowed ? new(IsOn: true, allowed) : PrivatePorts.Off;
+
+    /// <summary>That setting after the command.</summary>
+    public PrivatePorts WantedPorts => new(
+        plan.Options.IsOn("--private-ports") ?? PresentPorts.IsOn, plan.Options.ValueOf("--private-ports-allow") ?? PresentPorts.Allowed);
+
+    /// <summary>
+    /// The ways between two hosts that this command brings into use. Those between workers are left out, because they are many.
+    /// </summary>
+    public IEnumerable<(HostSurvey From, HostSurvey To)> NewWays =>
+        from caller in plan.Hosts
+        from called in plan.Hosts
+        where caller != called && !(caller.IsWorker && called.IsWorker) && (Arrives(caller) || Arrives(called))
+        where Of(called) is not null
+        select (caller, called);
+
+    /// <summary>
+    /// Returns null if the survey cannot tell. Without a choice, a host that joins takes its address towards the first one.
+    /// </summary>
+    public string? Of(HostSurvey host)
+    {
+        if ((Choose(host) ?? host.OwnAddress) is { } known)
+        {
+            return known;
+        }
+
+        return host.SourceTowards(plan.Joins(host) ? Of(plan.Order[0]) : Outside);
+    }
+
+    /// <summary>Returns the address that the command gives the host, or null if the host keeps or finds its own.</summary>
+    public string? Choose(HostSurvey host) =>
+        plan.Network is { } network && !IsIn(network, host.OwnAddress) ? host.AddressIn(network) : null;
+
+    public bool Moves(HostSurvey host) => host.IsInCluster && Choose(host) is not null;
+
+    public IEnumerable<Finding> Examine() =>
+    [
+        .. plan.Hosts.Select(FindOutsider).OfType<Finding>(),
+        .. NewWays.Select(way => FindFiltered(way.From, way.To)).OfType<Finding>().DistinctBy(finding => finding.Host),
+        .. SuggestNetwork(),
+    ];
+
+    private static bool IsIn(IPNetwork network, string? address) => IPAddress.TryParse(address, out var ip) && network.Contains(ip);
+
+    private bool Arrives(HostSurvey host) => !host.IsInCluster || Moves(host);
+
+    /// <summary>A router may connect a present machine with the network, so only the trial of the ways can refuse that.</summary>
+    private Finding? FindOutsider(HostSurvey host)
+    {
+        if (plan.Network is not { } network || host.AddressIn(network) is not null || IsIn(network, host.OwnAddress))
+        {
+            return null;
+        }
+
+        return host.IsInCluster
+            ? new(host, $"it has no address in {network}, so it stays at {host.OwnAddress}", IsFault: false)
+            : new(host, $"it has no address in {network}: correct --network", IsFault: true);
+    }
+
+    /// <summary>The filter of the private ports knows a machine only by its address in the cluster.</summary>
+    private Finding? FindFiltered(HostSurvey caller, HostSurvey called)
+    {
+        string? own = Of(caller);
+        bool isBehindRouter = !caller.Addresses.Contains(own);
+        if (!WantedPorts.IsOn || isBehindRouter || caller.SourceTowards(Of(called)) is not { } source)
+        {
+            return null;
+        }
+
+        string text = $"it calls {called.Name} from {source}, but the private ports admit it only from {own}: "
+            + $"give a --network that all hosts have, or add {source} to --private-ports-allow";
+        return source == own || WantedPorts.Allows(source) ? null : new(caller, text, IsFault: true);
+    }
+
+    private IEnumerable<Finding> SuggestNetwork()
+    {
+        var exposed = Array.Find(plan.Order, host => Of(host) is { } address && PublicAddress.Is(address));
+        if (plan.Network is not null || exposed is null || !plan.Hosts.Any(Arrives))
+        {
+            return [];
+        }
+
+        var common = exposed.PrivateNetworks.Where(network => plan.Hosts.All(host => host.AddressIn(network) is not null));
+        return common.OrderByDescending(network => network.PrefixLength).Take(1).Select(network => new Finding(
+            exposed, $"it uses the public address {Of(exposed)}: to use its private network, add --network {network} before --", false));
+    }
+}

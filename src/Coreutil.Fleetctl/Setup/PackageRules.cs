@@ -1,0 +1,69 @@
+using Coreutil.Fleet.Machines;
+
+namespace Coreutil.Fleetctl.Setup;
+
+/// <summary>Finds the packages that the command needs on a host, and those that a new host will soon miss.</summary>
+internal sealed class PackageRules(SetupPlan plan)
+{
+    public IEnumerable<Finding> Examine()
+    {
+        foreach (var host in plan.Hosts)
+        {
+            string[] needed = [.. ListNeeded(host)];
+            if (needed.Length > 0)
+            {
+                yield return Describe(host, "it lacks packages", needed, isFault: true);
+            }
+
+            string[] useful = host.IsInCluster ? [] : [.. ListUseful(host).Except(needed)];
+            if (useful.Length > 0)
+            {
+                yield return Describe(host, "for containers and backups, it lacks packages", useful, isFault: false);
+            }
+        }
+    }
+
+    private static Finding Describe(HostSurvey host, string lack, string[] packages, bool isFault)
+    {
+        string? manager = Array.Find(PackageManagers.Programs, host.Has);
+        string names = string.Join(' ', packages);
+        return new(host, $"{lack}: {PackageManagers.Advise(manager, names)}", isFault, PackageManagers.CommandsFor(manager, names));
+    }
+
+    private IEnumerable<string> ListNeeded(HostSurvey host)
+    {
+        string[] forUnpacking = plan.Release is null ? [] : ["tar", "gzip"];
+        foreach (string program in forUnpacking.Where(program => !host.Has(program)))
+        {
+            yield return program;
+        }
+
+        if (plan.Options.IsOn("--private-ports") == true && !host.Has("nft"))
+        {
+            yield return "nftables";
+        }
+
+        if (plan.Options.ValueOf("--backup") is { Length: > 0 } && !host.IsWorker && !host.Has("restic"))
+        {
+            yield return "restic";
+        }
+    }
+
+    private IEnumerable<string> ListUseful(HostSurvey host)
+    {
+        if (host.Engine is { } engine && !host.Has(engine))
+        {
+            yield return engine == "docker" ? "docker.io" : engine;
+        }
+
+        if (!host.Has("restic"))
+        {
+            yield return "restic";
+        }
+
+        if (plan.Addresses.WantedPorts.IsOn && !host.Has("nft"))
+        {
+            yield return "nftables";
+        }
+    }
+}

@@ -1,0 +1,81 @@
+namespace Coreutil.Fleetctl.Ssh;
+
+/// <summary>
+/// Chooses the user, the port and the known hosts of a login. What the user has typed comes first, then OpenSSH's configuration, and last
+/// <c>core</c> and port 22. Releases up to 0.6.0 ignored the configured user and port, so their login stays as a fallback.
+/// </summary>
+/// <param name="readConfig">Gets a host and the typed user, or null.</param>
+/// <param name="home">Replaces the tilde that an older ssh leaves in its paths.</param>
+internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<OpenSshConfig>> readConfig, string home)
+{
+    /// <summary>Returns the settings with the logins for their tunnel.</summary>
+    public async Task<SshSettings> CompleteAsync(SshSettings settings, CancellationToken cancel)
+    {
+        var plain = settings.Bastion;
+        if (plain.Host.Length == 0)
+        {
+            return settings;
+        }
+
+        var config = await readConfig(plain.Host, settings.TypedUser, cancel);
+        var configured = plain with { User = settings.TypedUser ?? config.User ?? plain.User, Port = settings.TypedPort ?? config.Port };
+        var (login, fallback) = await AddKnownHostsAsync(configured, plain, settings, config, cancel);
+        return settings with { Bastion = login, Fallback = fallback };
+    }
+
+    /// <summary>
+    /// Returns the logins for a machine of the cluster. fleet knows it by an address, for which few users have an entry. Without one it is
+    /// taken for a twin of the tunnel's host.
+    /// </summary>
+    /// <param name="port">The typed port, or null.</param>
+    public async Task<(SshLogin Login, SshLogin? Fallback)> ForMachineAsync(
+        SshSettings settings, string host, int? port, CancellationToken cancel)
+    {
+        var plain = new SshLogin(settings.Username ?? SshSettings.DefaultUser, host, port ?? SshSettings.DefaultPort);
+        var config = await readConfig(host, settings.Username, cancel);
+        var configured = plain with { User = settings.Username ?? config.User ?? plain.User, Port = port ?? config.Port };
+        if (configured == plain && settings.Tunnel.Length > 0)
+        {
+            var ofTunnel = await readConfig(settings.Bastion.Host, settings.TypedUser, cancel);
+            configured = plain with
+            {
+                User = settings.Username ?? config.User ?? settings.Bastion.User,
+                Port = port ?? (settings.TypedPort is null ? settings.Bastion.Port : plain.Port),
+                IdentityFiles = ofTunnel.IdentityFiles.Except(config.IdentityFiles).Any() ? ofTunnel.IdentityFiles : plain.IdentityFiles,
+            };
+        }
+
+        return await AddKnownHostsAsync(configured, plain, settings, config, cancel);
+    }
+
+    private async Task<(SshLogin, SshLogin?)> AddKnownHostsAsync(
+        SshLogin configured, SshLogin plain, SshSettings settings, OpenSshConfig config, CancellationToken cancel)
+    {
+        var login = await AddKnownHostsAsync(configured, settings, config, cancel);
+        return (login, configured == plain ? null : await AddKnownHostsAsync(plain, settings, config, cancel));
+    }
+
+    /// <summary>If fleetctl's own file has the host, or the user has named a file, that file decides alone.</summary>
+    private async Task<SshLogin> AddKnownHostsAsync(SshLogin login, SshSettings settings, OpenSshConfig config, CancellationToken cancel)
+    {
+        login = login with { HasRemoteCommand = config["remotecommand"] is not null, IsShared = config["controlpath"] is not null };
+        if (!settings.IsStrict)
+        {
+            return login;
+        }
+
+        string[] names = config.ListKeyNames(login.Host, login.Port);
+        string[] ownTypes = await OpenSshConfig.FindKeyTypesAsync(settings.KnownHostsFile, names[..1], cancel);
+        if (ownTypes.Length > 0)
+        {
+            return login with { PrefersEcdsa = ownTypes.Any(type => type.StartsWith("ecdsa", StringComparison.Ordinal)) };
+        }
+
+        string[] files = settings.HasTypedKnownHosts ? [] : [.. config.KnownHostsFiles.Select(WithHome).Where(File.Exists)];
+        var types = await Task.WhenAll(files.Select(file => OpenSshConfig.FindKeyTypesAsync(file, names, cancel)));
+        bool isKnown = types.Any(ofFile => ofFile.Length > 0) || config["knownhostscommand"] is not null;
+        return login with { OtherKnownHosts = files, PrefersEcdsa = !isKnown };
+    }
+
+    private string WithHome(string path) => path.StartsWith("~/", StringComparison.Ordinal) ? Path.Combine(home, path[2..]) : path;
+}
