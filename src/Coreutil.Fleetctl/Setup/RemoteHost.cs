@@ -68,12 +68,15 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
     }
 
     /// <summary>Returns a command for the user's computer that runs these commands on the host as root.</summary>
-    public string FormatAsRoot(IEnumerable<string> commands)
+    /// <param name="hasShortPath">sudo has no secure_path, so it keeps a PATH that lacks the programs of root.</param>
+    public string FormatAsRoot(IEnumerable<string> commands, bool hasShortPath)
     {
         var (user, host, port) = Settings.Bastion;
         string sudo = user == "root" ? "" : "sudo ";
         string[] portOption = Settings.TypedPort is null ? [] : ["-p", $"{port}"];
-        return ShellWord.Join(["ssh", .. portOption, $"{user}@{host}", string.Join(" && ", commands.Select(command => sudo + command))]);
+        string path = hasShortPath ? "export PATH=$PATH:/usr/sbin:/sbin; " : "";
+        string line = path + string.Join(" && ", commands.Select(command => sudo + command));
+        return ShellWord.Join(["ssh", .. portOption, $"{user}@{host}", line]);
     }
 
     public void Dispose()

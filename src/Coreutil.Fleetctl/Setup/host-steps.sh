@@ -1,6 +1,7 @@
 #!/bin/sh
 # The steps of `fleetctl setup` on one host. Root's shell reads this text and then each call from its standard input, so one login serves
 # them all, and no token is in a command.
+path_of_sudo=$PATH
 PATH=$PATH:/usr/sbin:/sbin:/opt/bin
 cluster=/var/lib/coreutil/cluster
 cache=/var/cache/coreutil-setup
@@ -35,6 +36,7 @@ survey() {
   echo "version=$(coreutil --version | cut -d' ' -f2)"
   echo "stage=$(cat "$cluster/stage")"
   for program; do if command -v "$program" >/dev/null; then echo "has=$program"; fi; done
+  case :$path_of_sudo: in *:/usr/sbin:*) ;; *) echo has=short-path ;; esac
   [ ! -d /run/systemd/system ] || echo has=systemd
   [ ! -d /var/lib/etcd/member ] || echo has=etcd-data
   [ ! -f "$cluster/authority.pem" ] || echo has=ca-key
