@@ -3,6 +3,7 @@ using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments.Planning;
@@ -43,11 +44,16 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         }
 
         // A preview that cannot restart must not keep a permanent application from its new value.
-        bool concernsPermanent = lacking.Concat(snapshot.Jobs.Values.Where(UsesChanging)).Any(job => !snapshot.IsOfPreview(job));
+        // That application may have no units at present, because its deployment has failed for the old value.
+        bool concernsPermanent = lacking.Concat(snapshot.Jobs.Values.Where(UsesChanging)).Any(job => !snapshot.IsOfPreview(job))
+            || snapshot.Deployments.Values.Select(deployment => deployment.Plan).Any(HasUsedChanging);
         var isLater = lacking.ToLookup(job => concernsPermanent && snapshot.IsOfPreview(job));
         return OfUnits([.. isLater[false]]) with { LaterPreviews = [.. isLater[true].Select(job => job.App).OfType<string>().Distinct()] };
 
         bool UsesChanging(Job job) => job.Application.SecretNames.Intersect(changing).Any();
+
+        bool HasUsedChanging(DeployPlan plan) =>
+            plan is { IsOfPreview: false, IsOfGivenFiles: true } && changing.Any(name => Claims.HasSecret(plan.Reservation, name));
 
         DeployScope OfUnits(Job[] changed)
         {

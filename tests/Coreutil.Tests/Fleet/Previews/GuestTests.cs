@@ -168,6 +168,16 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
+    public void The_deployment_of_a_preview_gives_way_to_a_secret_that_production_has_had_earlier()
+    {
+        StartProduction();
+        _fleet.Type("destroy shop-web");
+        _fleet.Hold(Preview(Text("v9", "Credential=key")));
+
+        _fleet.SetSecret("key", "two").Says("its deployment is halted");
+    }
+
+    [Fact]
     public void A_preview_keeps_no_service_of_production_from_being_pruned()
     {
         StartProduction();
