@@ -69,6 +69,8 @@ provide_quick_peers() {
   provide_example_peers || true
   provide_commands redis redis-server=redis-server || true
   provide_etcd
+  from_conda vault vault || true
+  from_conda moto moto || true
 }
 
 provide_system_peers() {

@@ -18,6 +18,9 @@ public sealed class ConfdToml
         "debug", "quiet", "verbose", "wait", "command_timeout", "wait_for_keys", "status_file", "metrics_address", "etcd_api",
         "metrics_file");
 
+    private static readonly FrozenSet<string> _keysOfVault = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase, "auth_token", "auth_type", "app_id", "user_id", "role_id", "secret_id", "path");
+
     /// <summary>The fork's own spellings of some keys. It documents <c>log_format</c> and reads <c>log-format</c>, so both count.</summary>
     private static readonly FrozenDictionary<string, string> _spellingsOfFork = new Dictionary<string, string>
     {
@@ -45,15 +48,13 @@ public sealed class ConfdToml
         _encodingWarning = file?.Warning;
     }
 
-    /// <summary>Everything in the file that has no effect.</summary>
-    public IEnumerable<Finding> Findings
+    /// <summary>Everything in the file that has no effect with this backend.</summary>
+    public IEnumerable<Finding> Findings(string backend)
     {
-        get
-        {
-            Finding[] ofEncoding = _encodingWarning is null ? [] : [new(_encodingWarning) { MayBeHarmless = true }];
-            var ofKeys = _document.Root.Select(pair => FindingOf(pair.Key, pair.Value)).OfType<Finding>();
-            return [.. ofEncoding, .. ofKeys, .. _document.Repetitions];
-        }
+        Finding[] ofEncoding = _encodingWarning is null ? [] : [new(_encodingWarning) { MayBeHarmless = true }];
+        var doubtful = _document.Root.Where(pair => backend != "vault" || !_keysOfVault.Contains(pair.Key));
+        var ofKeys = doubtful.Select(pair => FindingOf(pair.Key, pair.Value)).OfType<Finding>();
+        return [.. ofEncoding, .. ofKeys, .. _document.Repetitions];
     }
 
     /// <summary>The settings of the fork that confd cannot honour, and with which it does not run.</summary>
@@ -140,7 +141,7 @@ public sealed class ConfdToml
     private Finding NotRead(string key)
     {
         string? usual = _knownKeys.FirstOrDefault(
-            known => key.Equals(_spellingsOfFork.GetValueOrDefault(known), StringComparison.OrdinalIgnoreCase));
+            known => key.Equals(_spellingsOfFork.GetValueOrDefault(known, known.Replace('_', '-')), StringComparison.OrdinalIgnoreCase));
         return new Finding(ForkRules.NotRead(Subject(key)) + (usual is null ? "" : $": write {usual}"));
     }
 

@@ -18,7 +18,7 @@ public sealed class Validation(ConfdSettings settings, ConfdToml toml, ILogger l
     public int Run(string? only = null)
     {
         var faults = new List<string>(toml.Refusals(settings));
-        Add(toml.Findings, faults);
+        Add(toml.Findings(settings.Backend), faults);
         try
         {
             Add(BackendChecks.Validate(settings), faults);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Confd.Backends.Vault;
 using Coreutil.Confd.Settings;
 
 namespace Coreutil.Confd.Backends;
@@ -25,6 +26,11 @@ internal static class BackendChecks
             }
         }
 
+        foreach (string setting in UnhonouredBySecretStores(settings))
+        {
+            yield return setting;
+        }
+
         if (settings is { Backend: "etcd" or "etcdv3", Scheme: "https", ServiceRecord: "" })
         {
             bool addsHttps = settings.IsForkForm || (settings.Backend == "etcdv3" && hasCertificates);
@@ -32,6 +38,34 @@ internal static class BackendChecks
             {
                 yield return $"scheme https has no effect on the node {NodeAddress.WithoutPassword(node)}: begin it with https://";
             }
+        }
+    }
+
+    /// <summary>confd 0.16 ignores all of these too, but a user who has set one expects another result.</summary>
+    private static IEnumerable<string> UnhonouredBySecretStores(ConfdSettings settings)
+    {
+        bool isVault = settings.Backend == "vault";
+        bool isSsm = settings.Backend == "ssm";
+        (bool Applies, string Variable, string Advice)[] variables =
+        [
+            (isVault && settings.Nodes.IsEmpty, "VAULT_ADDR", "give the address with -node"),
+            (isVault && settings.CertificateAuthorities is null, "VAULT_CACERT", "give the file with -client-ca-keys"),
+            (isVault, "VAULT_NAMESPACE", "it reads the root namespace"),
+            (isSsm, "AWS_WEB_IDENTITY_TOKEN_FILE", "it takes the keys of the variables, a profile, the task or the instance"),
+        ];
+        foreach (var unread in variables.Where(one => one.Applies && settings.Environment.GetValueOrDefault(one.Variable) is [_, ..]))
+        {
+            yield return $"{unread.Variable} is not read by confd: {unread.Advice}";
+        }
+
+        if (isSsm && !settings.Nodes.IsEmpty)
+        {
+            yield return "-node has no effect on the backend ssm: set AWS_ENDPOINT_URL_SSM for another endpoint than that of the region";
+        }
+
+        if ((isVault || isSsm) && settings is { IsWatching: true, IsOneTime: false })
+        {
+            yield return $"{settings.Backend} reports no changes, so -watch reads its keys at the -interval";
         }
     }
 
@@ -56,7 +90,7 @@ internal static class BackendChecks
     private static IEnumerable<string> NamedFiles(ConfdSettings settings) => settings.Backend switch
     {
         "file" => settings.Files,
-        "env" => [],
+        "env" or "ssm" => [],
 
         // For redis, client-key may be the password.
         "redis" => new[] { settings.ClientCertificate, settings.CertificateAuthorities }.OfType<string>(),
@@ -74,17 +108,25 @@ internal static class BackendChecks
                 files.Read();
                 _ = files.Keys;
                 break;
-            case "env":
+            case "env" or "ssm":
+                break;
+            case "vault":
+                _ = new VaultLogin(settings);
+                CheckNodes(settings, warn);
                 break;
             case var name when !BackendNames.Supported.Contains(name):
                 throw new ConfdException(BackendNames.Refusal(name));
             default:
-                foreach (string node in settings.Nodes)
-                {
-                    CheckNode(settings.Backend, node, warn);
-                }
-
+                CheckNodes(settings, warn);
                 break;
+        }
+    }
+
+    private static void CheckNodes(ConfdSettings settings, Action<string> warn)
+    {
+        foreach (string node in settings.Nodes)
+        {
+            CheckNode(settings.Backend, node, warn);
         }
     }
 

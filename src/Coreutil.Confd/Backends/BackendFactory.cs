@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Confd.Backends.Ssm;
+using Coreutil.Confd.Backends.Vault;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Net;
@@ -78,6 +80,10 @@ internal static class BackendFactory
                 return new ConsulBackend(new ConsulNodes(options, new ConsulToken(settings.Environment), time), time, log.Warn);
             case "redis":
                 return new RedisBackend(new RedisNodes(settings, nodes, log.TlsFilesUnusable, log.Warn), settings.Separator, time);
+            case "vault":
+                return CreateVault(settings, nodes, log, time);
+            case "ssm":
+                return CreateSsm(settings, log, time);
             case "env":
                 return new EnvironmentBackend(settings.Environment);
             case "file" when settings.IsForkForm && settings.Files.IsEmpty:
@@ -87,6 +93,35 @@ internal static class BackendFactory
             default:
                 throw new ConfdException("Invalid backend");
         }
+    }
+
+    private static SecretBackend CreateVault(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
+    {
+        var login = new VaultLogin(settings);
+        var mask = new SecretMask();
+        var options = OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, settings.Scheme))], username: null);
+        var client = new VaultClient(new HttpNodes("vault", options, time), login, mask);
+        return new(new VaultStore(client, mask, WarnOnce(log)), mask, settings.Interval, time);
+    }
+
+    private static SecretBackend CreateSsm(ConfdSettings settings, ILogger log, TimeProvider time)
+    {
+        var mask = new SecretMask();
+        var client = new SsmClient(new AwsEnvironment(settings.Environment), mask, time);
+        return new(new SsmStore(client, mask, WarnOnce(log)), mask, settings.Interval, time);
+    }
+
+    /// <summary>A store of secrets is read again at each interval, one read at a time.</summary>
+    private static Action<string> WarnOnce(ILogger log)
+    {
+        var told = new HashSet<string>(StringComparer.Ordinal);
+        return warning =>
+        {
+            if (told.Add(warning))
+            {
+                log.Warn(warning);
+            }
+        };
     }
 
     private static IBackend CreateEtcdOfFork(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
@@ -128,7 +163,7 @@ internal static class BackendFactory
     /// </summary>
     private static async Task<ImmutableArray<string>> NodesAsync(ConfdSettings settings, ILogger log, TimeProvider time, CancellationToken cancel)
     {
-        if (settings.ServiceRecord.Length == 0 || settings.Backend is "env" or "file")
+        if (settings.ServiceRecord.Length == 0 || settings.Backend is "env" or "file" or "ssm")
         {
             return settings.Nodes.IsEmpty ? DefaultNodes(settings) : settings.Nodes;
         }
@@ -153,6 +188,7 @@ internal static class BackendFactory
         "etcdv3" => ["127.0.0.1:2379"],
         "consul" => ["127.0.0.1:8500"],
         "redis" => ["127.0.0.1:6379"],
+        "vault" => ["http://127.0.0.1:8200"],
         _ => [],
     };
 

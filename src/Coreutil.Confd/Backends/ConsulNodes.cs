@@ -1,20 +1,17 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using Coreutil.Confd.Settings;
-using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Confd.Backends;
 
-/// <summary>Sends a request to the nodes until one answers as Consul does. Later requests begin at that node.</summary>
+/// <summary>Sends a request to the nodes until one answers as Consul does.</summary>
 internal sealed class ConsulNodes(EtcdClientOptions options, ConsulToken token, TimeProvider time) : IDisposable
 {
     private const int LongestReason = 200;
 
-    private readonly ImmutableArray<HttpClient> _clients = [.. options.Endpoints.Select(node => ClientOf(options, node))];
-    private volatile int _first;
+    private readonly HttpNodes _nodes = new("consul", options, time);
 
     /// <param name="pathAndQuery">The escaped path and query.</param>
     /// <param name="patience">The time that each node has for its answer.</param>
@@ -23,107 +20,60 @@ internal sealed class ConsulNodes(EtcdClientOptions options, ConsulToken token, 
     public async Task<ConsulAnswer> AskAsync(string pathAndQuery, TimeSpan patience, CancellationToken cancel)
     {
         string secret = token.Read();
-        var failures = new List<string>();
-        int first = _first;
-        for (int attempt = 0; attempt < _clients.Length; attempt++)
-        {
-            int number = (first + attempt) % _clients.Length;
-            try
-            {
-                return await AskNodeAsync(number, pathAndQuery, secret, patience, cancel);
-            }
-            catch (ConfdException failure)
-            {
-                failures.Add(_clients.Length > 1 ? $"{Show(options.Endpoints[number])}: {failure.Message}" : failure.Message);
-                _first = (number + 1) % _clients.Length;
-            }
-        }
-
-        throw new ConfdException(failures.Count > 0 ? string.Join("; ", failures) : "consul: no node") { MayPass = true };
+        return await _nodes.AskAsync(node => CreateRequest(node + pathAndQuery, secret), Read, patience, cancel);
     }
 
-    public void Dispose()
+    public void Dispose() => _nodes.Dispose();
+
+    private static ConfdException NotConsul(string node, string answer) =>
+        new($"consul: {node} answered with {answer}: check that this node is Consul, and that a proxy passes /v1/kv/ on unchanged");
+
+    private HttpRequestMessage CreateRequest(string url, string secret)
     {
-        foreach (var client in _clients)
-        {
-            client.Dispose();
-        }
-    }
-
-    private static HttpClient ClientOf(EtcdClientOptions options, Uri node)
-    {
-        var handler = UnixUrl.Is(node)
-            ? EtcdTls.CreateHandler(options, (_, cancel) => UnixSocket.ConnectAsync(node.LocalPath, cancel))
-            : EtcdTls.CreateHandler(options);
-        var client = new HttpClient(handler, disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
-        if (options.Username is { } user)
-        {
-            string credentials = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{options.Password}"));
-            client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", credentials);
-        }
-
-        return client;
-    }
-
-    private static string Show(Uri node) => NodeAddress.WithoutPassword(node.OriginalString);
-
-    private static string? HeaderOf(HttpResponseMessage reply, string name) =>
-        reply.Headers.TryGetValues(name, out var values) ? values.First() : null;
-
-    /// <summary>Consul answers 404 if it finds no key. Only its index tells that from the 404 of a proxy or of another server.</summary>
-    private static ConsulAnswer Read(HttpResponseMessage reply, byte[] body, Uri node)
-    {
-        if (reply.StatusCode is not (HttpStatusCode.OK or HttpStatusCode.NotFound))
-        {
-            string reason = Encoding.UTF8.GetString(body.AsSpan(0, Math.Min(body.Length, LongestReason))).TrimEnd().ReplaceLineEndings(" ");
-            string refusal = $"Unexpected response code: {(int)reply.StatusCode} ({reason})";
-            bool isForbidden = reply.StatusCode == HttpStatusCode.Forbidden;
-            return isForbidden ? new ConsulAnswer { Refusal = refusal } : throw new ConfdException(refusal);
-        }
-
-        var answer = new ConsulAnswer
-        {
-            Index = ulong.TryParse(HeaderOf(reply, "X-Consul-Index"), out ulong index) ? index : null,
-            IsFiltered = HeaderOf(reply, "X-Consul-Results-Filtered-By-ACLs") == "true",
-        };
-        if (reply.StatusCode == HttpStatusCode.OK)
-        {
-            answer = answer with { Pairs = ConsulAnswer.ReadPairs(body) ?? throw NotConsul(node, "something that is no list of keys") };
-        }
-
-        if (answer.Pairs.IsEmpty && answer.Index is null)
-        {
-            throw NotConsul(node, $"the status {(int)reply.StatusCode} but without the header X-Consul-Index");
-        }
-
-        return answer;
-    }
-
-    private static ConfdException NotConsul(Uri node, string answer) =>
-        new($"consul: {Show(node)} answered with {answer}: check that this node is Consul, and that a proxy passes /v1/kv/ on unchanged");
-
-    private async Task<ConsulAnswer> AskNodeAsync(
-        int number, string pathAndQuery, string secret, TimeSpan patience, CancellationToken cancel)
-    {
-        var node = options.Endpoints[number];
-        using var late = new CancellationTokenSource(patience, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(EtcdHttpClient.BaseOf(node) + pathAndQuery));
+        var request = new HttpRequestMessage(HttpMethod.Get, new Uri(url));
         if (secret.Length > 0)
         {
             request.Headers.Add("X-Consul-Token", secret);
         }
 
-        try
+        if (options.Username is { } user)
         {
-            using var reply = await _clients[number].SendAsync(request, limit.Token);
-            var answer = Read(reply, await reply.Content.ReadAsByteArrayAsync(limit.Token), node);
-            return answer.Refusal is null ? answer : answer with { Refusal = $"{answer.Refusal} from {Show(node)}, asked {token.Origin}" };
+            string credentials = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{options.Password}"));
+            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", credentials);
         }
-        catch (Exception failure) when (failure is HttpRequestException or IOException
-            || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
+
+        return request;
+    }
+
+    /// <summary>Consul answers 404 if it finds no key. Only its index tells that from the 404 of a proxy or of another server.</summary>
+    private ConsulAnswer Read(HttpAnswer reply)
+    {
+        if (reply.Status is not (HttpStatusCode.OK or HttpStatusCode.NotFound))
         {
-            throw new ConfdException($"consul: {GoNetError.Describe(failure, node)}", failure);
+            var start = reply.Body.AsSpan(0, Math.Min(reply.Body.Length, LongestReason));
+            string reason = Encoding.UTF8.GetString(start).TrimEnd().ReplaceLineEndings(" ");
+            string refusal = $"Unexpected response code: {(int)reply.Status} ({reason})";
+            return reply.Status == HttpStatusCode.Forbidden
+                ? new ConsulAnswer { Refusal = $"{refusal} from {reply.Node}, asked {token.Origin}" }
+                : throw new ConfdException(refusal);
         }
+
+        var answer = new ConsulAnswer
+        {
+            Index = ulong.TryParse(reply.Header("X-Consul-Index"), out ulong index) ? index : null,
+            IsFiltered = reply.Header("X-Consul-Results-Filtered-By-ACLs") == "true",
+        };
+        if (reply.Status == HttpStatusCode.OK)
+        {
+            var pairs = ConsulAnswer.ReadPairs(reply.Body) ?? throw NotConsul(reply.Node, "something that is no list of keys");
+            answer = answer with { Pairs = pairs };
+        }
+
+        if (answer.Pairs.IsEmpty && answer.Index is null)
+        {
+            throw NotConsul(reply.Node, $"the status {(int)reply.Status} but without the header X-Consul-Index");
+        }
+
+        return answer;
     }
 }

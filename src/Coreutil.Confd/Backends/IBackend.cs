@@ -15,6 +15,9 @@ internal interface IBackend : IDisposable
     /// itself.
     /// </summary>
     IAsyncEnumerable<BackendChange> WatchAsync(string prefix, CancellationToken cancel);
+
+    /// <summary>Returns the message without the secrets that this backend has seen.</summary>
+    string HideSecrets(string message) => message;
 }
 
 /// <summary>The keys that a resource reads. With <see cref="MayBeMissing"/>, missing keys are no error.</summary>

@@ -230,6 +230,6 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
     }
 
     /// <summary>Returns the log line of a failure. The messages of unexpected exceptions do not name the resource, so its path is added.</summary>
-    private static string Describe(Exception failure, ResourceFile resource) =>
-        failure is ConfdException or TemplateException ? failure.Message : $"{resource.Path}: {failure.Reason()}";
+    private string Describe(Exception failure, ResourceFile resource) =>
+        run.HideSecrets(failure is ConfdException or TemplateException ? failure.Message : $"{resource.Path}: {failure.Reason()}");
 }

@@ -93,6 +93,9 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         return Path.GetDirectoryName(isLink ? TargetOf(destination) : destination)!;
     }
 
+    /// <inheritdoc cref="IBackend.HideSecrets"/>
+    public string HideSecrets(string message) => backend.HideSecrets(message);
+
     /// <summary>Runs a reload command and returns its failure, or null.</summary>
     public Task<string?> ReloadAsync(string command, TimeSpan? timeout, CancellationToken cancel) =>
         ExecuteAsync(command, timeout ?? settings.ReloadTimeout, cancel);
@@ -246,7 +249,7 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     {
         if (_warnings.TryAdd(warning, true))
         {
-            log.Warn(warning);
+            log.Warn(HideSecrets(warning));
         }
     }
 
@@ -305,7 +308,7 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     {
         log.RunningCommand(command);
         var result = await ShellCommand.RunAsync(command, settings.Environment, timeout ?? settings.CommandTimeout, time, cancel);
-        string output = GoQuote.Quote(result.Output);
+        string output = GoQuote.Quote(HideSecrets(result.Output));
         if (result.Failure is null)
         {
             log.CommandOutput(output);

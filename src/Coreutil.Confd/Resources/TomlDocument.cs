@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;
@@ -45,7 +46,7 @@ internal sealed partial class TomlDocument
         }
         catch (TomlException malformed)
         {
-            throw new ConfdException(Describe(path, malformed), malformed);
+            throw new ConfdException(Describe(path, text, malformed), malformed);
         }
     }
 
@@ -74,7 +75,7 @@ internal sealed partial class TomlDocument
     }
 
     /// <summary>Describes a syntax error. The library nests several exceptions, and the innermost has the position and reason.</summary>
-    private static string Describe(string path, TomlException malformed)
+    private static string Describe(string path, string toml, TomlException malformed)
     {
         var inner = malformed;
         while (inner.InnerException is TomlException deeper)
@@ -85,7 +86,16 @@ internal sealed partial class TomlDocument
         string text = inner.Message;
         if (PlaceAndReason().Matches(text) is [var first, ..])
         {
-            return $"{path}:{first.Groups[1].Value}:{first.Groups[2].Value}: {WithoutLibraryNames(first.Groups[3].Value.TrimEnd('.'))}";
+            int number = int.Parse(first.Groups[1].ValueSpan, CultureInfo.InvariantCulture);
+            string reason = WithoutLibraryNames(first.Groups[3].Value.TrimEnd('.'));
+
+            // The library quotes what it cannot read.
+            if (LineWithSecret().IsMatch(toml.Split('\n').ElementAtOrDefault(number - 1) ?? ""))
+            {
+                reason = "this value is no valid string: put it between single quotes";
+            }
+
+            return $"{path}:{number}:{first.Groups[2].Value}: {reason}";
         }
 
         return $"{path}: {WithoutLibraryNames(text.Split('\n')[0])}";
@@ -142,6 +152,9 @@ internal sealed partial class TomlDocument
 
     [GeneratedRegex("""^\s*["']?([\w-]+)["']?\s*=""")]
     private static partial Regex KeyOfLine();
+
+    [GeneratedRegex(@"^\s*(password|auth.token|secret.id|user.id)\s*=", RegexOptions.IgnoreCase)]
+    private static partial Regex LineWithSecret();
 
     [GeneratedRegex(@"\((\d+),(\d+)\) : error : (?!Exception while)([^\n]*)")]
     private static partial Regex PlaceAndReason();

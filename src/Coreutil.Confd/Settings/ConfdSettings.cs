@@ -105,6 +105,8 @@ public sealed record ConfdSettings
 
     public string? CertificateAuthorities { get; init; }
 
+    public VaultSettings Vault { get; init; } = new();
+
     /// <summary>The files and directories of the file backend.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 

@@ -11,6 +11,7 @@ public static class ForkRules
     private const string OneTimeout = "--backend-timeout limits each read as a whole";
     private const string OwnPauses = "confd chooses the pauses between attempts itself, and --wait-for-keys makes --onetime try again";
     private const string DryRun = "--onetime --noop reads all keys and changes nothing";
+    private const string OnlyVault = "only a call with -backend vault reads it";
     private const string OtherBackend = "it belongs to a backend that this confd does not have";
 
     private static readonly FrozenDictionary<string, string> _refused = new Dictionary<string, string>
@@ -28,13 +29,13 @@ public static class ForkRules
         ["metrics-addr"] = "--metrics-address serves other metrics, and /status in place of /health and /ready",
         ["client-insecure"] = "name the server's authority with --client-ca-keys",
         ["auth-token"] = "consul takes its token from CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE",
-        ["auth-type"] = OtherBackend,
-        ["app-id"] = OtherBackend,
-        ["user-id"] = OtherBackend,
+        ["auth-type"] = OnlyVault,
+        ["app-id"] = OnlyVault,
+        ["user-id"] = OnlyVault,
         ["role"] = OtherBackend,
-        ["role-id"] = OtherBackend,
-        ["secret-id"] = OtherBackend,
-        ["path"] = OtherBackend,
+        ["role-id"] = OnlyVault,
+        ["secret-id"] = OnlyVault,
+        ["path"] = OnlyVault,
         ["table"] = OtherBackend,
         ["certificate-arn"] = OtherBackend,
         ["acm-export-private-key"] = OtherBackend,

@@ -211,7 +211,8 @@ public sealed class ConfdProcessorTests : IDisposable
         Assert.Equal(1, await RunAsync(_workshop.Settings with { Backend = "zookeeper" }));
         Assert.Equal(1, await RunAsync(_workshop.Settings with { Backend = "nope" }));
 
-        Assert.Contains("backend zookeeper is not supported by this confd; it has etcd, etcdv3, consul, redis, env and file", _workshop.Log);
+        const string Backends = "etcd, etcdv3, consul, redis, vault, ssm, env and file";
+        Assert.Contains($"backend zookeeper is not supported by this confd; it has {Backends}", _workshop.Log);
         Assert.Contains("Invalid backend", _workshop.Log);
     }
 

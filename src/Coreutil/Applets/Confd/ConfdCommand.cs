@@ -51,7 +51,7 @@ internal static class ConfdCommand
                 throw new ConfdException("--resource needs --validate or --check-config, because a run handles all resources");
             }
 
-            Warn(toml.Findings.Select(finding => finding.Text), log);
+            Warn(toml.Findings(settings.Backend).Select(finding => finding.Text), log);
             if (toml.Refusals(settings).ToArray() is [_, ..] refusals)
             {
                 throw new ConfdException(string.Join("; ", refusals));

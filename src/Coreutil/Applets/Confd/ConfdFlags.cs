@@ -30,8 +30,17 @@ internal sealed class ConfdFlags
     private readonly Option<string> _key = Text("client-key", "the client key");
     private readonly Option<string> _authorities = Text("client-ca-keys", "client ca keys");
     private readonly Option<bool> _basicAuth = Flag("basic-auth", "Use Basic Auth to authenticate (switches -username and -password on)");
-    private readonly Option<string> _username = Text("username", "the username to authenticate as (with -basic-auth, or for redis)");
+    private readonly Option<string> _username =
+        Text("username", "the username to authenticate as (with -basic-auth, or for redis and vault)");
     private readonly Option<string> _password = Text("password", "the password (with -basic-auth, or with -username for redis)");
+    private readonly Option<string> _authType =
+        Text("auth-type", "the login for vault: app-role, app-id, cert, github, kubernetes, token or userpass");
+    private readonly Option<string> _authPath = Text("path", "the path at which vault has mounted that login");
+    private readonly Option<string> _authToken = Text("auth-token", "the token for -auth-type token or github");
+    private readonly Option<string> _appId = Text("app-id", "the app-id for -auth-type app-id");
+    private readonly Option<string> _userId = Text("user-id", "the user-id for -auth-type app-id");
+    private readonly Option<string> _roleId = Text("role-id", "the role-id for -auth-type app-role, or the role for kubernetes");
+    private readonly Option<string> _secretId = Text("secret-id", "the secret-id for -auth-type app-role");
     private readonly Option<string[]> _file = List("file", "the YAML file to watch for changes (only used with -backend=file)");
     private readonly Option<string> _filter = Text("filter", "files filter (only used with -backend=file)", "*");
     private readonly Option<string> _scheme = Text("scheme", "the backend URI scheme for nodes retrieved from DNS SRV records (http or https)", "http");
@@ -52,11 +61,7 @@ internal sealed class ConfdFlags
     private readonly Option<bool> _verbose = Hidden(Flag("verbose", "0.6: log at level info"));
 
     /// <summary>Flags that are accepted without effect. They belong to backends that are not supported, or never had an effect.</summary>
-    private readonly ImmutableArray<Option> _unused =
-    [
-        new Option<bool>("--client-insecure"),
-        .. ((string[])["auth-token", "auth-type", "app-id", "user-id", "role-id", "secret-id", "path", "table"]).Select(name => Text(name, description: null)),
-    ];
+    private readonly ImmutableArray<Option> _unused = [new Option<bool>("--client-insecure"), Text("table", description: null)];
 
     /// <summary>The keyring is checked like in upstream confd. Templates that call decrypting functions fail with an explanation.</summary>
     private readonly Option<string> _secretKeyring = Text("secret-keyring", description: null);
@@ -70,7 +75,7 @@ internal sealed class ConfdFlags
         _backend, _node, _configDirectory, _configFile, _oneTime, _interval, _watch, _dryRun, _prefix, _logLevel, _syncOnly, _keepStageFile, _version,
         _certificate, _key, _authorities, _basicAuth, _username, _password, _file, _filter, _debug, _quiet, _verbose, _secretKeyring,
         _scheme, _serviceDomain, _serviceRecord, _separator, _etcdApi, _wait, _commandTimeout, _waitForKeys, _validate, _diff, _statusFile,
-        _metricsFile, _metricsAddress, .. _unused,
+        _metricsFile, _metricsAddress, _authType, _authPath, _authToken, _appId, _userId, _roleId, _secretId, .. _unused,
         .. OfFork.All,
     ];
 
@@ -92,7 +97,7 @@ internal sealed class ConfdFlags
         var unread = ForkFlags.Variables(context).Where(set => !set.Flag.StartsWith("client-", StringComparison.Ordinal)
             && !(set.Flag is "username" or "password" && settings.Password is not null)
             && !All.Any(option => option.Name == "--" + set.Flag && IsGiven(parsed, option)));
-        bool hasUnreadToken = settings.Backend == "consul" && _unused.Any(flag => flag.Name == "--auth-token" && IsGiven(parsed, flag));
+        bool hasUnreadToken = settings.Backend == "consul" && IsGiven(parsed, _authToken);
         bool hasUnreadPassword = settings is { Backend: "redis", Password: null } && Pick(parsed, _password, toml.Text("password")) != "";
         return
         [
@@ -144,6 +149,7 @@ internal sealed class ConfdFlags
             ClientCertificate = Filled(Pick(parsed, _certificate, toml.Text("client_cert"))) ?? context.Variable("CONFD_CLIENT_CERT"),
             ClientKey = Filled(Pick(parsed, _key, toml.Text("client_key"))) ?? context.Variable("CONFD_CLIENT_KEY"),
             CertificateAuthorities = Filled(Pick(parsed, _authorities, toml.Text("client_cakeys"))) ?? context.Variable("CONFD_CLIENT_CAKEYS"),
+            Vault = backend == "vault" ? VaultSettings(parsed, toml) : new(),
             Files = IsGiven(parsed, _file) ? [.. parsed.GetRequiredValue(_file)] : toml.Texts("file") ?? [],
             Filter = Pick(parsed, _filter, toml.Text("filter")),
             Separator = Pick(parsed, _separator, toml.Text("separator")),
@@ -170,6 +176,19 @@ internal sealed class ConfdFlags
     public string LogLevel(ParseResult parsed, ConfdToml toml) =>
         Filled(Pick(parsed, _logLevel, toml.Text("log-level")))
         ?? (Pick(parsed, _debug, toml.Flag("debug")) ? "debug" : Pick(parsed, _quiet, toml.Flag("quiet")) ? "error" : "info");
+
+    private VaultSettings VaultSettings(ParseResult parsed, ConfdToml toml) => new()
+    {
+        AuthType = Pick(parsed, _authType, toml.Text("auth_type")),
+        AuthPath = Pick(parsed, _authPath, toml.Text("path")),
+        Token = Pick(parsed, _authToken, toml.Text("auth_token")),
+        AppId = Pick(parsed, _appId, toml.Text("app_id")),
+        UserId = Pick(parsed, _userId, toml.Text("user_id")),
+        RoleId = Pick(parsed, _roleId, toml.Text("role_id")),
+        SecretId = Pick(parsed, _secretId, toml.Text("secret_id")),
+        Username = Pick(parsed, _username, toml.Text("username")),
+        Password = Pick(parsed, _password, toml.Text("password")),
+    };
 
     private string[] WordsOf(ParseResult parsed) => parsed.GetValue(Words) ?? [];
 

@@ -83,7 +83,7 @@ public sealed class ResourceReaderTests : IDisposable
             {
                 File.WriteAllBytes(path, bytes);
                 var toml = ConfdToml.Load(path);
-                Assert.Equal((true, word, false), (toml.Flag("noop"), toml.Text("password"), toml.Findings.Any()));
+                Assert.Equal((true, word, false), (toml.Flag("noop"), toml.Text("password"), toml.Findings("etcd").Any()));
             }
         }
     }

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using Coreutil.Confd.Settings;
+using Coreutil.Core.Net;
+using Coreutil.Etcd.Client;
+
+namespace Coreutil.Confd.Backends;
+
+/// <summary>Sends a request to the nodes of a store until one gives a usable answer. Later requests begin at that node.</summary>
+/// <param name="store">Begins the message of a failed connection.</param>
+internal sealed class HttpNodes(string store, EtcdClientOptions options, TimeProvider time) : IDisposable
+{
+    private readonly ImmutableArray<HttpClient> _clients = [.. options.Endpoints.Select(node => ClientOf(options, node))];
+    private volatile int _first;
+
+    /// <param name="create">Makes the request from the node's URL, which has no slash at its end.</param>
+    /// <param name="read">Throws a <see cref="ConfdException"/> for an answer after which the next node is asked.</param>
+    /// <param name="timeout">The time that each node has for its answer.</param>
+    /// <exception cref="ConfdException">No node gave a usable answer.</exception>
+    public async Task<T> AskAsync<T>(
+        Func<string, HttpRequestMessage> create, Func<HttpAnswer, T> read, TimeSpan timeout, CancellationToken cancel)
+    {
+        var failures = new List<string>();
+        int first = _first;
+        for (int attempt = 0; attempt < _clients.Length; attempt++)
+        {
+            int number = (first + attempt) % _clients.Length;
+            try
+            {
+                return read(await AskNodeAsync(number, create, timeout, cancel));
+            }
+            catch (ConfdException failure)
+            {
+                failures.Add(_clients.Length > 1 ? $"{Show(number)}: {failure.Message}" : failure.Message);
+                _first = (number + 1) % _clients.Length;
+            }
+        }
+
+        throw new ConfdException(failures.Count > 0 ? string.Join("; ", failures) : $"{store}: no node") { MayPass = true };
+    }
+
+    public void Dispose()
+    {
+        foreach (var client in _clients)
+        {
+            client.Dispose();
+        }
+    }
+
+    private static HttpClient ClientOf(EtcdClientOptions options, Uri node)
+    {
+        var handler = UnixUrl.Is(node)
+            ? EtcdTls.CreateHandler(options, (_, cancel) => UnixSocket.ConnectAsync(node.LocalPath, cancel))
+            : EtcdTls.CreateHandler(options);
+        return new HttpClient(handler, disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
+    }
+
+    private string Show(int number) => NodeAddress.WithoutPassword(options.Endpoints[number].OriginalString);
+
+    /// <summary>A server may close a kept connection just as the next request leaves, so that request is sent once more.</summary>
+    private async Task<HttpAnswer> AskNodeAsync(
+        int number, Func<string, HttpRequestMessage> create, TimeSpan timeout, CancellationToken cancel)
+    {
+        try
+        {
+            return await SendAsync(number, create, timeout, cancel);
+        }
+        catch (ConfdException failure) when (failure.InnerException is HttpRequestException { InnerException: IOException })
+        {
+            return await SendAsync(number, create, timeout, cancel);
+        }
+    }
+
+    private async Task<HttpAnswer> SendAsync(
+        int number, Func<string, HttpRequestMessage> create, TimeSpan timeout, CancellationToken cancel)
+    {
+        using var request = create(EtcdHttpClient.BaseOf(options.Endpoints[number]));
+        using var late = new CancellationTokenSource(timeout, time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
+        {
+            using var reply = await _clients[number].SendAsync(request, limit.Token);
+            return new(Show(number), reply.StatusCode, reply.Headers, await reply.Content.ReadAsByteArrayAsync(limit.Token));
+        }
+        catch (Exception failure) when (failure is HttpRequestException or IOException
+            || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
+        {
+            throw new ConfdException($"{store}: {GoNetError.Describe(failure, options.Endpoints[number])}", failure);
+        }
+    }
+}

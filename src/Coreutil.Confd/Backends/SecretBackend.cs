@@ -1,0 +1,55 @@
+using System.Runtime.CompilerServices;
+using Coreutil.Confd.Settings;
+using Coreutil.Core.Go;
+
+namespace Coreutil.Confd.Backends;
+
+/// <summary>A store of secrets that reports no changes.</summary>
+internal interface ISecretStore : IDisposable
+{
+    /// <summary>Returns the pairs at and below the keys. It throws a <see cref="ConfdException"/> unless it has read all of them.</summary>
+    Task<Dictionary<string, string>> ReadAsync(KeyRequest request, CancellationToken cancel);
+}
+
+/// <summary>Keeps the secrets of a store out of all messages, and replaces its watch by reads at the interval.</summary>
+/// <param name="mask">The store adds its secrets to it.</param>
+internal sealed class SecretBackend(ISecretStore store, SecretMask mask, TimeSpan interval, TimeProvider time) : IBackend
+{
+    private static readonly TimeSpan _shortestInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _longestInterval = TimeSpan.FromDays(1);
+
+    /// <summary>Resources of a watch are read at the same time, and would each log in.</summary>
+    private readonly SemaphoreSlim _turn = new(1);
+
+    public async Task<IReadOnlyList<KeyValuePair<string, string>>> GetValuesAsync(KeyRequest request, CancellationToken cancel)
+    {
+        await _turn.WaitAsync(cancel);
+        try
+        {
+            var pairs = await store.ReadAsync(request, cancel);
+            return [.. pairs.Select(pair => KeyValuePair.Create(GoText.FromUtf16(pair.Key), GoText.FromUtf16(pair.Value)))];
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    public async IAsyncEnumerable<BackendChange> WatchAsync(string prefix, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var pause = TimeSpan.FromTicks(Math.Clamp(interval.Ticks, _shortestInterval.Ticks, _longestInterval.Ticks));
+        while (true)
+        {
+            yield return new BackendChange(Key: null);
+            await Task.Delay(pause, time, cancel);
+        }
+    }
+
+    public string HideSecrets(string message) => mask.Hide(message);
+
+    public void Dispose()
+    {
+        store.Dispose();
+        _turn.Dispose();
+    }
+}

@@ -1,0 +1,104 @@
+using System.Text.Json.Nodes;
+using Coreutil.Confd.Settings;
+using Coreutil.Core.Go;
+
+namespace Coreutil.Confd.Backends.Vault;
+
+/// <summary>Turns the secrets of Vault into keys, with the layout of confd 0.16.</summary>
+internal sealed class VaultStore(VaultClient client, SecretMask mask, Action<string> warn) : ISecretStore
+{
+    public async Task<Dictionary<string, string>> ReadAsync(KeyRequest request, CancellationToken cancel)
+    {
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                await client.EnsureTokenAsync(request.Pass, cancel);
+                return await ReadAllAsync(request, cancel);
+            }
+            catch (VaultRefusedException refused)
+            {
+                if (!await client.HasExpiredAsync(cancel))
+                {
+                    throw new ConfdException(refused.Message, refused) { MayPass = true };
+                }
+
+                if (!client.TryDropToken())
+                {
+                    string advice = "give a valid one, or use an -auth-type with which confd can log in again";
+                    throw new ConfdException($"vault: the token is wrong, has expired or lacks a policy for {refused.Path}: {advice}");
+                }
+
+                if (!isFirst)
+                {
+                    string cause = $"the token of a new login has ended already, or lacks a policy for {refused.Path}";
+                    throw new ConfdException($"vault: {cause}: check its token_num_uses, token_ttl and policies") { MayPass = true };
+                }
+            }
+        }
+    }
+
+    public void Dispose() => client.Dispose();
+
+    private async Task<Dictionary<string, string>> ReadAllAsync(KeyRequest request, CancellationToken cancel)
+    {
+        var walk = new VaultWalk(client, cancel);
+        foreach (string key in request.Keys)
+        {
+            await walk.AddAsync(GoPath.Join("/", key));
+        }
+
+        // A secret below another one wins over a field of the same name.
+        var pairs = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (path, secret) in walk.Secrets.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+        {
+            AddSecret(pairs, path, secret);
+            foreach (var (number, value) in secret.ListValues().Index())
+            {
+                mask.Set($"{path} {number}", value);
+            }
+        }
+
+        foreach (string key in walk.UnlistedSecrets)
+        {
+            warn($"vault: the token may not list {key}/, so confd reads only that secret, and none below it");
+        }
+
+        return pairs;
+    }
+
+    private void AddSecret(Dictionary<string, string> pairs, string path, VaultAnswer secret)
+    {
+        var fields = secret.Data!;
+        if (fields.Count == 1 && fields["value"].AsText() is { } only)
+        {
+            pairs[path] = only;
+            return;
+        }
+
+        pairs[path] = secret.ReadDataAsText();
+        foreach (var (name, value) in fields)
+        {
+            AddField(pairs, GoPath.Join(path, name), value, isOfUser: !(secret.IsVersioned && name == "metadata"));
+        }
+    }
+
+    private void AddField(Dictionary<string, string> pairs, string key, JsonNode? value, bool isOfUser)
+    {
+        if (value.AsText() is { } text)
+        {
+            pairs[key] = text;
+        }
+        else if (value is JsonObject fields)
+        {
+            foreach (var (name, inner) in fields)
+            {
+                AddField(pairs, GoPath.Join(key, name), inner, isOfUser);
+            }
+        }
+        else if (isOfUser)
+        {
+            warn($"type of '{key}' is not supported, because it is no string: use the function json on the key of the whole secret");
+        }
+    }
+}
