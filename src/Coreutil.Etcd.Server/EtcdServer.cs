@@ -66,7 +66,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             MostStreams = config.MaximumStreams,
             OptionalUrls = config.OptionalUrls,
         };
-        _peers = new Listeners(_log, time, limit, PortKind.Peer);
+        _peers = new Listeners(_log, time, limit, PortKind.Peer) { ServesWorkers = config.PeerRules is not null };
     }
 
     /// <summary>Completes when the server has stopped. Fails if an error, such as one of the disk, ended the server.</summary>

@@ -38,6 +38,9 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     /// <inheritdoc cref="EtcdConfig.MaximumStreams"/>
     public int MostStreams { get; init; } = EtcdConfig.UsualStreams;
 
+    /// <summary>A peer port takes HTTP/2 after TLS has agreed on it, for the gRPC of workers.</summary>
+    public bool ServesWorkers { get; init; }
+
     /// <inheritdoc cref="EtcdConfig.OptionalUrls"/>
     public ImmutableArray<(Uri Url, string Variable)> OptionalUrls { get; init; } = [];
 
@@ -240,7 +243,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     private void Secure(ListenOptions listen, TlsFiles? tls)
     {
         listen.Use(LocalRoot.Recognize);
-        bool servesGrpc = kind == PortKind.Client;
+        bool servesGrpc = kind == PortKind.Client || (ServesWorkers && tls is not null);
         listen.Protocols = servesGrpc ? HttpProtocols.Http1AndHttp2 : HttpProtocols.Http1;
         if (tls is not null)
         {
@@ -267,7 +270,7 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
             });
         }
 
-        if (servesGrpc)
+        if (kind == PortKind.Client)
         {
             listen.Use(ProtocolChoice.ByFirstBytes);
         }

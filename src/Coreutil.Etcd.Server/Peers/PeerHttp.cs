@@ -17,6 +17,10 @@ internal static class PeerHttp
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
+            // Only a worker's gRPC uses HTTP/2. Its calls share a connection, which must not outlast its member.
+            EnableMultipleHttp2Connections = true,
+            KeepAlivePingDelay = TimeSpan.FromSeconds(10),
+            KeepAlivePingTimeout = TimeSpan.FromSeconds(10),
             // Treat header values as plain bytes, as the listening ports do.
             RequestHeaderEncodingSelector = (_, _) => Encoding.Latin1,
             ResponseHeaderEncodingSelector = (_, _) => Encoding.Latin1,

@@ -71,17 +71,17 @@ public sealed partial class EtcdProxy : IAsyncDisposable
         }
 
         var proxy = new EtcdProxy(config, peerUrls, logger, time);
-        await proxy.OpenAsync(isRefreshing: true, cancel);
+        await proxy.OpenAsync(isOfWorker: false, cancel);
         return proxy;
     }
 
-    /// <summary>Starts a proxy that asks no peers, because its owner names the endpoints.</summary>
+    /// <summary>Starts the proxy of a worker. It asks no peers, because its owner names the endpoints.</summary>
     public static async Task<EtcdProxy> StartWithEndpointsAsync(
         EtcdConfig config, ImmutableArray<string> endpoints, ILogger logger, TimeProvider time, CancellationToken cancel)
     {
         var proxy = new EtcdProxy(config, [], logger, time);
         proxy.ForwardTo(endpoints);
-        await proxy.OpenAsync(isRefreshing: false, cancel);
+        await proxy.OpenAsync(isOfWorker: true, cancel);
         return proxy;
     }
 
@@ -103,17 +103,20 @@ public sealed partial class EtcdProxy : IAsyncDisposable
 
     private static string ClusterFile(EtcdConfig config) => Path.Combine(config.EffectiveDataDirectory, "proxy", "cluster");
 
-    private async Task OpenAsync(bool isRefreshing, CancellationToken cancel)
+    private async Task OpenAsync(bool isOfWorker, CancellationToken cancel)
     {
         try
         {
-            if (isRefreshing)
+            if (!isOfWorker)
             {
                 await RefreshAsync(cancel);
             }
 
-            _refreshing = Task.WhenAll(isRefreshing ? KeepRefreshedAsync() : Task.CompletedTask, KeepCheckedAsync().EndAsync());
-            var handler = new ReverseProxy(_config, _endpoints, _stuck, _http, new ProxyMetrics(), _time, _log);
+            _refreshing = Task.WhenAll(isOfWorker ? Task.CompletedTask : KeepRefreshedAsync(), KeepCheckedAsync().EndAsync());
+            var handler = new ReverseProxy(_config, _endpoints, _stuck, _http, new ProxyMetrics(), _time, _log)
+            {
+                Relay = isOfWorker ? new(new Forwarding(_config), _endpoints, _stuck, _http, _stopping.Token) : null,
+            };
             await _listeners.ListenAsync(
                 _config.ListenClientUrls, _config.InheritedClientSockets, _config.ClientTls, "client requests (proxy)", handler.HandleAsync,
                 cancel);

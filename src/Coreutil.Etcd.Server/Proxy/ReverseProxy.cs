@@ -1,13 +1,10 @@
 using System.Globalization;
 using System.Net;
-using System.Text;
 using Coreutil.Core.Metrics;
-using Coreutil.Core.Net;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Api.V3;
-using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;
@@ -25,19 +22,23 @@ internal sealed partial class ReverseProxy(
     EtcdConfig config, ProxyEndpoints endpoints, StuckEndpoints stuck, HttpMessageInvoker http, ProxyMetrics metrics, TimeProvider time,
     ILogger logger)
 {
-    private static readonly HashSet<string> _singleHop = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy-Authorization", "Te", "Trailers", "Transfer-Encoding", "Upgrade",
-    };
-
-    /// <summary>The header with the ids of the proxies that forwarded a request. A proxy that finds its own id refuses the request.</summary>
-    private const string ThroughHeader = "X-Etcd-Proxy";
-    private readonly string _id = Guid.NewGuid().ToString("N");
+    private readonly Forwarding _forwarding = new(config);
     private readonly BrowserGuard _guard = new(config);
     private readonly BodyBudget _bodies = BodyBudget.For(config, time);
 
+    /// <summary>
+    /// Only a worker has one. Elsewhere a member would take the name in the proxy's certificate for the user of each client.
+    /// </summary>
+    public GrpcRelay? Relay { get; init; }
+
     public async Task HandleAsync(HttpContext context)
     {
+        if (GrpcCall.Is(context.Request) && Relay is not null && !config.Proxy.IsReadOnly)
+        {
+            await Relay.HandleAsync(context);
+            return;
+        }
+
         if (GrpcCall.Is(context.Request))
         {
             GrpcCall.Refuse(context.Response, new(RpcCode.Unimplemented, "this etcd is a proxy, which forwards no gRPC: use a member"));
@@ -96,7 +97,7 @@ internal sealed partial class ReverseProxy(
             return;
         }
 
-        if (context.Request.Headers[ThroughHeader].Any(ids => ids?.Contains(_id, StringComparison.Ordinal) ?? false))
+        if (_forwarding.HasComeBack(context.Request))
         {
             await Reply.MessageAsync(context, StatusCodes.Status508LoopDetected, "proxy: the request has come back to this proxy");
             return;
@@ -179,7 +180,8 @@ internal sealed partial class ReverseProxy(
             context.Response.RegisterForDispose(visit);
             try
             {
-                using var request = Redirect(context, endpoint, target, body);
+                bool hasBody = body.Length > 0 || context.Request.ContentLength is not null;
+                using var request = _forwarding.CreateRequest(context, endpoint, target, hasBody ? new ByteArrayContent(body) : null);
                 using var limit = CancellationTokenSource.CreateLinkedTokenSource(unwanted);
                 if (config.Proxy.ReadTimeout > TimeSpan.Zero)
                 {
@@ -225,71 +227,16 @@ internal sealed partial class ReverseProxy(
         }
     }
 
-    private HttpRequestMessage Redirect(HttpContext context, string endpoint, string target, byte[] body)
-    {
-        var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), UrlOf(endpoint, target));
-        if (body.Length > 0 || context.Request.ContentLength is not null)
-        {
-            request.Content = new ByteArrayContent(body);
-        }
-
-        foreach (var (name, values) in context.Request.Headers)
-        {
-            // If this proxy has a --cors list, it has already checked the web page. The members need not have the same list.
-            bool isDecided = !config.Cors.IsEmpty && (name is "Origin" or "Sec-Fetch-Site");
-            if (!isDecided && !_singleHop.Contains(name) && name is not ("Content-Length" or "Host" or "X-Forwarded-For")
-                && !request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values))
-            {
-                request.Content?.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values);
-            }
-        }
-
-        if (!Caller.Of(context).IsLocalRoot)
-        {
-            request.Headers.TryAddWithoutValidation(WorkerCall.GuestHeader, "true");
-        }
-
-        request.Headers.TryAddWithoutValidation("Host", context.Request.Host.Value);
-        request.Headers.TryAddWithoutValidation(ThroughHeader, _id);
-        string[] through = [.. context.Request.Headers["X-Forwarded-For"].OfType<string>(), $"{context.Connection.RemoteIpAddress}"];
-        request.Headers.TryAddWithoutValidation("X-Forwarded-For", string.Join(", ", through));
-        return request;
-    }
-
-    /// <summary>
-    /// <see cref="Uri"/> would cut a key at # and turn its backslash into a slash. It still resolves dots and escapes a lone %, so such a
-    /// request gets no redirect or error from the member.
-    /// </summary>
-    private static Uri UrlOf(string endpoint, string target)
-    {
-        string encoded = RequestTarget.Encode(target, Encoding.Latin1)
-            .Replace("#", "%23", StringComparison.Ordinal)
-            .Replace("\\", "%5C", StringComparison.Ordinal);
-        return new(endpoint.TrimEnd('/') + encoded);
-    }
-
     private static async Task CopyAsync(HttpContext context, HttpResponseMessage answer, CancellationToken unwanted)
     {
-        context.Response.StatusCode = (int)answer.StatusCode;
-        foreach (var (name, values) in answer.Headers.Concat(answer.Content.Headers).Where(header => !_singleHop.Contains(header.Key)))
-        {
-            context.Response.Headers[name] = values.ToArray();
-        }
-
+        Forwarding.CopyHead(answer, context.Response);
         if (context.Request.Method == "HEAD")
         {
             return;
         }
 
         await using var stream = await answer.Content.ReadAsStreamAsync(context.RequestAborted);
-        await context.Response.Body.FlushAsync(context.RequestAborted);
-        byte[] buffer = new byte[16 << 10];
-        int count;
-        while ((count = await stream.ReadAsync(buffer, unwanted)) > 0)
-        {
-            await context.Response.Body.WriteAsync(buffer.AsMemory(0, count), context.RequestAborted);
-            await context.Response.Body.FlushAsync(context.RequestAborted);
-        }
+        await Forwarding.CopyBodyAsync(stream, context.Response.Body, unwanted, context.RequestAborted);
     }
 
     private Task ConfigAsync(HttpContext context) => Reply.WriteAsync(

@@ -26,20 +26,24 @@ internal sealed class GrpcCall(HttpContext http, MessageLimits limits, CallCount
         response.Headers.GrpcMessage = Escape(error.Message);
     }
 
-    public override void End(RpcError? error)
+    /// <param name="error">Null for a success.</param>
+    /// <param name="hasWritten">The headers are sent, so the status goes into the trailers.</param>
+    public static void End(HttpResponse response, RpcError? error, bool hasWritten)
     {
-        if (!_hasWritten)
+        if (!hasWritten)
         {
-            Refuse(Http.Response, error ?? new(RpcCode.Ok, ""));
+            Refuse(response, error ?? new(RpcCode.Ok, ""));
             return;
         }
 
-        Http.Response.AppendTrailer("grpc-status", error is null ? "0" : Reply.Text((ulong)error.Code));
+        response.AppendTrailer("grpc-status", error is null ? "0" : Reply.Text((ulong)error.Code));
         if (error is not null)
         {
-            Http.Response.AppendTrailer("grpc-message", Escape(error.Message));
+            response.AppendTrailer("grpc-message", Escape(error.Message));
         }
     }
+
+    public override void End(RpcError? error) => End(Http.Response, error, _hasWritten);
 
     protected override void Write(IMessage message, int size)
     {

@@ -77,11 +77,12 @@ internal sealed class V3Member(EtcdConfig config, LocalMember local, V3Access ac
     /// <summary>A client of HTTP/2 gives up by resetting its stream, and one of HTTP/1 by closing its connection.</summary>
     private static CancellationToken GivenUp(RpcCall call) => call is GrpcCall ? call.Cancel : ClientEnd.BeginWrite(call.Http);
 
-    /// <summary>A proxy before the gateway would lend its certificate to all its clients, so only gRPC takes a name from it.</summary>
+    /// <summary>A proxy would lend its certificate to all its clients, so neither the gateway nor a worker gets a name from it.</summary>
     private static V3Credentials CredentialsOf(RpcCall call)
     {
         var headers = call.Http.Request.Headers;
         string? token = (string?)headers["token"] ?? (string?)headers["Grpc-Metadata-token"] ?? headers.Authorization;
-        return new(token, call is GrpcCall ? call.Http.Connection.ClientCertificate : null, call.IsAdmitted);
+        bool isDirect = call is GrpcCall && call.Http.Features.Get<WorkerCall>() is null;
+        return new(token, isDirect ? call.Http.Connection.ClientCertificate : null, call.IsAdmitted);
     }
 }
