@@ -80,6 +80,8 @@ Long tests:
       send random requests of both APIs, and compare the answers with upstream etcd (ORIGINALS names a directory with an etcd 2.3)
   fuzz --target template [--seconds N] [--seed S]
       render random templates, and check that confd always ends
+  fuzz --target snapshot [--seconds N] [--seed S]
+      damage a database of upstream etcd at random, and check that its restore ends with a store or a clear error
   fuzz --target unitd [--seconds N] [--seed S]
       give unitd random unit files and notifications, and check that it still answers
   fuzz --target scenarios [--seed S]
@@ -282,11 +284,13 @@ fuzz() {
       provide_etcd
       say "$operations requests for each test, seed $seed"
       COREUTIL_DIFFERENTIAL_OPERATIONS=$operations COREUTIL_FUZZ_SEED=$seed run_long '*EtcdDifferentialTests' '*.V3DifferentialTests' ;;
-    template)
+    template | snapshot)
+      local tests='*.TemplateFuzzTests.*'
+      [ "$target" = template ] || { provide_etcd; tests='*.UpstreamSnapshotTests.No_mutation_*'; }
       need_sdk
       dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
       say "$seconds seconds for each test, seed $seed"
-      COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed run_tests Coreutil.Tests -class '*.TemplateFuzzTests'
+      COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed run_tests Coreutil.Tests -method "$tests"
       long_summary ;;
     unitd)
       need_sdk
@@ -306,7 +310,7 @@ fuzz() {
       from_conda caddy caddy || exit 1
       say "$seconds seconds, from seed $seed"
       COREUTIL_FUZZ_SECONDS=$seconds COREUTIL_FUZZ_SEED=$seed run_long '*.IngressDifferentialTests' ;;
-    *) fail "fuzz has no target '$target'; targets: etcd template unitd scenarios ingress" ;;
+    *) fail "fuzz has no target '$target'; targets: etcd template snapshot unitd scenarios ingress" ;;
   esac
 }
 

@@ -14,7 +14,7 @@ seeds-etcd     simulate; fuzz; faults --seed SEED
 seeds-fleet    simulate --target fleet --seeds 100
 seeds-user     simulate --target user --seeds 200; simulate --target user-nodes --seeds 4
 replay         simulate --target replay
-seeds-input    fuzz --target template; fuzz --target unitd; fuzz --target ingress
+seeds-input    fuzz --target template; fuzz --target snapshot; fuzz --target unitd; fuzz --target ingress
 seeds-systemd  fuzz --target scenarios
 mistakes       simulate --target mistakes
 repetitions    soak --target repetitions

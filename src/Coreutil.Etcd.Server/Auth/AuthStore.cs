@@ -37,6 +37,27 @@ internal sealed partial class AuthStore(ReplicatedStore store, int passwordCost 
 
     public IEnumerable<string> RoleNames => Names("roles").Append(AuthRole.Root).Order(StringComparer.Ordinal);
 
+    /// <summary>Returns the tree that the changes for these accounts would leave.</summary>
+    public static StoreNode TreeOf(IEnumerable<AuthUser> users, IEnumerable<AuthRole> roles, bool isEnabled)
+    {
+        var tree = StoreNode.Root;
+        Set(["2", "enabled"], isEnabled ? "true" : "false");
+        foreach (var user in users)
+        {
+            Set(PathOf("users", user.Name), user.ToRecord());
+        }
+
+        foreach (var role in roles)
+        {
+            bool isRoot = role.Name == AuthRole.Root;
+            Set(isRoot ? ["2", "rootRoleAdded"] : PathOf("roles", role.Name), isRoot ? "true" : role.ToRecord());
+        }
+
+        return tree;
+
+        void Set(string[] path, string value) => tree = tree.With(path, StoreNode.File(value, 0, deadline: null));
+    }
+
     public AuthUser? User(string name) => Record("users", name) is { } record ? AuthUser.Read(record).WithRootRole() : null;
 
     public AuthRole? Role(string name) =>

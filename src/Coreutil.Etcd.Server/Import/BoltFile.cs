@@ -12,14 +12,21 @@ internal sealed class BoltFile(SafeFileHandle file)
     private const int HeaderSize = 16;
     private const int ElementSize = 16;
     private const int BranchFlag = 1;
+    private const int LeafFlag = 2;
 
     /// <summary>It ends the walk through a damaged file.</summary>
     private const int MostLevels = 32;
 
+    private readonly long _length = RandomAccess.GetLength(file);
     private int _pageSize = 512;
 
     /// <summary>An intact file has each page in one place, so a walk that reads more than this goes in a circle.</summary>
     private long _unreadBytes = RandomAccess.GetLength(file) + 512;
+
+    /// <summary>Likewise for elements that share their bytes. Those of a small bucket count twice.</summary>
+    private long _unvisitedBytes = 2 * RandomAccess.GetLength(file);
+
+    public delegate void EntryVisitor(string bucket, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
     private delegate void Visitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
@@ -48,8 +55,7 @@ internal sealed class BoltFile(SafeFileHandle file)
         {
             hash = Crc32C.Compute(hash, name);
             bool hasRevisions = name.SequenceEqual("key"u8);
-            long root = Int64(bucket, 0);
-            database.Visit(root == 0 ? bucket[HeaderSize..] : database.ReadPage(root), level: 0, (key, value) =>
+            database.VisitBucket(bucket, (key, value) =>
             {
                 hash = Crc32C.Compute(Crc32C.Compute(hash, key), value);
                 revision = hasRevisions ? BinaryPrimitives.ReadInt64BigEndian(key) : revision;
@@ -58,6 +64,21 @@ internal sealed class BoltFile(SafeFileHandle file)
         });
         long length = RandomAccess.GetLength(file);
         return isIntact ? new(hash, revision, count, length - (length % database._pageSize)) : null;
+    }
+
+    /// <summary>Visits the entries of all buckets. Returns the names of the buckets, or null at the first damage.</summary>
+    /// <param name="visit">It reports damage by an <see cref="InvalidDataException"/>.</param>
+    public static HashSet<string>? ReadBuckets(SafeFileHandle file, EntryVisitor visit)
+    {
+        var database = new BoltFile(file);
+        var names = new HashSet<string>(StringComparer.Ordinal);
+        bool isIntact = database.TryVisitBuckets((name, bucket) =>
+        {
+            string text = Encoding.UTF8.GetString(name);
+            names.Add(text);
+            database.VisitBucket(bucket, (key, value) => visit(text, key, value));
+        });
+        return isIntact ? names : null;
     }
 
     private bool TryVisitBuckets(Visitor visit)
@@ -78,29 +99,61 @@ internal sealed class BoltFile(SafeFileHandle file)
     {
         byte[] first = ReadPage(0);
         _pageSize = Int32(first, 24);
-        if ((uint)Int32(first, 16) != Magic || _pageSize is < 512 or > 1 << 16)
+        if (!IsIntactMeta(first) || _pageSize is < 512 or > 1 << 16)
         {
             throw new InvalidDataException();
         }
 
+        // The other root would be an older state, without writes that were acknowledged.
         byte[] second = ReadPage(1);
+        if (!IsIntactMeta(second))
+        {
+            throw new InvalidDataException();
+        }
+
         return Int64(Int64(second, 64) > Int64(first, 64) ? second : first, 32);
+    }
+
+    /// <summary>The checksum is FNV-1a over the fields before it.</summary>
+    private static bool IsIntactMeta(ReadOnlySpan<byte> page)
+    {
+        const int ChecksumOffset = 72;
+        ulong hash = 14695981039346656037;
+        foreach (byte next in page[HeaderSize..ChecksumOffset])
+        {
+            hash = (hash ^ next) * 1099511628211;
+        }
+
+        return (uint)Int32(page, HeaderSize) == Magic && (ulong)Int64(page, ChecksumOffset) == hash;
+    }
+
+    private void VisitBucket(ReadOnlySpan<byte> bucket, Visitor visit)
+    {
+        long root = Int64(bucket, 0);
+        Visit(root == 0 ? bucket[HeaderSize..] : ReadPage(root), level: 0, visit);
     }
 
     private void Visit(ReadOnlySpan<byte> page, int level, Visitor visit)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(level, MostLevels);
+        if (level > MostLevels || page.Length < HeaderSize || page[8] is not (BranchFlag or LeafFlag))
+        {
+            throw new InvalidDataException();
+        }
+
         for (int place = 0; place < CountOf(page); place++)
         {
             var element = page[(HeaderSize + (place * ElementSize))..];
-            if ((page[8] & BranchFlag) != 0)
+            if (page[8] == BranchFlag)
             {
                 Visit(ReadPage(Int64(element, 8)), level + 1, visit);
                 continue;
             }
 
             var key = element.Slice(Int32(element, 4), Int32(element, 8));
-            visit(key, element.Slice(Int32(element, 4) + key.Length, Int32(element, 12)));
+            var value = element.Slice(Int32(element, 4) + key.Length, Int32(element, 12));
+            _unvisitedBytes -= ElementSize + key.Length + value.Length;
+            ArgumentOutOfRangeException.ThrowIfNegative(_unvisitedBytes);
+            visit(key, value);
         }
     }
 
@@ -111,7 +164,7 @@ internal sealed class BoltFile(SafeFileHandle file)
         int further = Int32(page, 12);
         long bytes = (1L + further) * _pageSize;
         _unreadBytes -= bytes;
-        if (further < 0 || _unreadBytes < 0 || bytes > Array.MaxLength)
+        if (Int64(page, 0) != number || further < 0 || _unreadBytes < 0 || bytes > Array.MaxLength)
         {
             throw new InvalidDataException();
         }
@@ -121,6 +174,7 @@ internal sealed class BoltFile(SafeFileHandle file)
 
     private byte[] Read(long number, int count)
     {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan((ulong)number, (ulong)(_length / _pageSize));
         byte[] pages = new byte[count * _pageSize];
         return RandomAccess.Read(file, pages, number * _pageSize) == pages.Length ? pages : throw new InvalidDataException();
     }

@@ -12,10 +12,13 @@ internal static class NewDataDirectory
     public static void DemandEmpty(string target)
     {
         var names = Directory.Exists(target) ? Directory.EnumerateFileSystemEntries(target).Select(Path.GetFileName) : [];
-        if (names.FirstOrDefault(name => name != "lost+found") is { } found)
+        if (names.FirstOrDefault(name => name != "lost+found" && !IsLeftByFailure(name)) is { } found)
         {
             throw new IOException($"{target} is not empty, because it holds {found}: name a new directory");
         }
+
+        bool IsLeftByFailure(string? name) =>
+            name == OriginalData.UnfinishedImport && !Directory.EnumerateFileSystemEntries(Path.Combine(target, name)).Any();
     }
 
     /// <summary>The files get their place by one rename. etcd refuses a directory in which a crash has left the staged files.</summary>

@@ -37,6 +37,10 @@ internal sealed class ProtoMessage
 
     public ReadOnlyMemory<byte> Bytes(ulong field) => _fields.FindLast(found => found.Field == field).Bytes;
 
+    /// <summary>Returns the values of a repeated field.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> AllBytes(ulong field) =>
+        _fields.Where(found => found.Field == field).Select(found => found.Bytes);
+
     public ProtoMessage Message(ulong field) => Parse(Bytes(field));
 
     private static ProtoMessage? Read(ReadOnlyMemory<byte> bytes)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Startup;
 using Coreutil.Etcd.Server.Wal;
@@ -31,16 +32,40 @@ public static class SavedFile
             : BoltFile.StatusOf(file.SafeFileHandle) ?? throw Damage(file);
     }
 
-    /// <summary>The snapshot is null if the file is from upstream etcd.</summary>
-    internal static (StoreSnapshot? Snapshot, uint Hash) Read(string path)
+    /// <summary>Reads the store. Returns the checksum of the file with it.</summary>
+    /// <param name="mayLackChecksum">The file may be a plain copy of upstream's database.</param>
+    /// <param name="warn">Gets what differs from the source.</param>
+    internal static (StoreSnapshot Snapshot, uint Hash) Read(string path, bool mayLackChecksum, Action<string> warn)
     {
         using var file = Open(path);
-        return Read(file);
+        bool isPlainCopy = file is { CanSeek: true, Length: > 0 } && file.Length % SavedSnapshot.Sector == 0;
+        if (!isPlainCopy && Read(file) is ({ } own, var hash))
+        {
+            return own.View.V3 is null ? throw Damage(file) : (own, hash);
+        }
+
+        var database = UpstreamDatabase.Read(file.SafeFileHandle) ?? throw Damage(file);
+        if (isPlainCopy && !mayLackChecksum)
+        {
+            throw new IOException($"{path} has no checksum at its end: if it is a copy of member/snap/db, add --skip-hash-check");
+        }
+
+        if (database.Accounts.NameOfGuests is { } name)
+        {
+            warn($"The role guest is now {name}, because coreutil gives the role guest to clients without a login");
+        }
+
+        // Only who has the file can know the secret, and the hash shows too little of it.
+        file.Position = 0;
+        byte[] digest = HMACSHA512.HashData("coreutil restore"u8, file);
+        var view = database.ToView(tokenSecret: Convert.ToHexStringLower(digest.AsSpan(^32)));
+        return (new(new(Term: 1, Index: 1), view, History: []), BinaryPrimitives.ReadUInt32BigEndian(digest));
     }
 
     private static FileStream Open(string path) =>
         Directory.Exists(path) ? throw new IOException($"{path} is a directory: name the file of 'snapshot save'") : File.OpenRead(path);
 
+    /// <summary>The snapshot is null if the file is from upstream etcd.</summary>
     private static (StoreSnapshot? Snapshot, uint Hash) Read(FileStream file)
     {
         if (!file.CanSeek)

@@ -17,7 +17,7 @@ public static class SnapshotRestore
     /// <param name="extraRevisions">Added to the step that each restore makes.</param>
     /// <exception cref="IOException">The file or the directories cannot be used.</exception>
     /// <exception cref="FormatException">The settings do not fit.</exception>
-    public static void Run(string path, EtcdConfig config, long extraRevisions)
+    public static void Run(string path, EtcdConfig config, long extraRevisions, bool mayLackChecksum, Action<string> warn)
     {
         var cluster = InitialCluster.Parse(config.InitialCluster);
         if (BootstrapRules.Refuse(config, cluster) is { } refusal)
@@ -27,10 +27,8 @@ public static class SnapshotRestore
 
         NewDataDirectory.DemandEmpty(config.EffectiveDataDirectory);
         NewDataDirectory.DemandEmpty(config.WalDirectory);
-        if (SavedFile.Read(path) is not ({ View.V3: { } keys } saved, var hash))
-        {
-            throw new IOException($"{path} is from upstream etcd: restore it with upstream's etcdutl, start that, and use 'etcdctl3 copy'");
-        }
+        var (saved, hash) = SavedFile.Read(path, mayLackChecksum, warn);
+        var keys = saved.View.V3!;
 
         // With the hash the IDs are new even if the token is not, so a survivor of the old cluster cannot join.
         var members = cluster.Members($"{config.InitialClusterToken}/{hash}/{extraRevisions}");

@@ -26,7 +26,7 @@ internal static class V3Commands
             V3Command.Grant grant => Grant(edit, grant, now),
             V3Command.KeepAlive keepAlive => KeepAlive(edit, keepAlive.Id, now),
             V3Command.Revoke revoke => Revoke(edit, revoke),
-            V3Command.ExpireLeases expiry => Expire(edit, edit.Leases.Due(now, expiry.LedFor)),
+            V3Command.ExpireLeases expiry => StartAndExpire(edit, expiry, now),
             V3Command.Import import => StoreImport.Apply(edit, import.Request, now),
             _ => V3Outcome.Done,
         };
@@ -106,6 +106,16 @@ internal static class V3Commands
 
         bool hasNewKey = lease.Keys.In(KeyRange.All).Any(entry => entry.ModRevision > revoke.CheckedRevision);
         return hasNewKey ? new(LeaseHasNewKey) : Expire(edit, [lease]);
+    }
+
+    private static V3Outcome StartAndExpire(StoreEdit edit, V3Command.ExpireLeases expiry, DateTimeOffset now)
+    {
+        foreach (var lease in edit.Leases.Unstarted.Take(KeyStore.MaximumExpired))
+        {
+            KeepAlive(edit, lease.Id, now);
+        }
+
+        return Expire(edit, edit.Leases.Due(now, expiry.LedFor));
     }
 
     /// <summary>Each lease takes its keys along in one revision. Many leases take several commands, so that others get a turn.</summary>

@@ -10,7 +10,8 @@ namespace Coreutil.Etcd.Server.Startup;
 /// </summary>
 internal static class SavedSnapshot
 {
-    private const int Sector = 512;
+    public const int Sector = 512;
+
     private const int CountSize = sizeof(ushort);
 
     public static void Write(Stream output, ISnapshot snapshot)

@@ -22,9 +22,10 @@ internal static class V3Records
     /// <summary>Returns the key that signs tokens, or null before the switch has begun.</summary>
     public static byte[]? SecretOf(StoreView view) => view.Cluster.Find([SecretName])?.Content.Array;
 
-    public static StoreView WithOtherSecret(StoreView view) => SecretOf(view) is null
-        ? view
-        : view with { Cluster = view.Cluster.With([SecretName], StoreNode.File(MakeSecret(), view.Index, deadline: null)) };
+    public static StoreView WithOtherSecret(StoreView view) => SecretOf(view) is null ? view : WithSecret(view, MakeSecret());
+
+    public static StoreView WithSecret(StoreView view, string secret) =>
+        view with { Cluster = view.Cluster.With([SecretName], StoreNode.File(secret, view.Index, deadline: null)) };
 
     /// <summary>The reader of a snapshot learns from this record that the keys of v3 follow.</summary>
     public static bool HasSwitch(StoreView view) => view.Cluster.Find([SwitchName]) is not null;

@@ -5,6 +5,12 @@ namespace Coreutil.Etcd.Server.V3;
 /// <param name="Deadline">In the cluster's time.</param>
 internal sealed record Lease(long Id, long TtlSeconds, DateTimeOffset Deadline)
 {
+    /// <summary>
+    /// The start of a lease from a file without times. Each member restores that file by itself, so none may use its clock. The first
+    /// leader then renews the lease.
+    /// </summary>
+    public static readonly DateTimeOffset Unstarted = new(9000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
     /// <summary>The attached keys. <see cref="KeyEntry.IsInTree"/> may be out of date in these entries.</summary>
     public KeyIndex Keys { get; init; } = KeyIndex.Empty;
 
@@ -34,6 +40,10 @@ internal sealed class LeaseTable
 
     /// <summary>The leases, the earliest deadline first.</summary>
     public IEnumerable<Lease> All => _byDeadline.Select(place => _byId[place.Id]);
+
+    /// <summary>The leases that have the start <see cref="Lease.Unstarted"/>, even if the cluster's time has moved since.</summary>
+    public IEnumerable<Lease> Unstarted =>
+        _byDeadline.Reverse().TakeWhile(place => place.Ticks > Lease.Unstarted.AddYears(-1000).UtcTicks).Select(place => _byId[place.Id]);
 
     public Lease? Find(long id) => _byId.GetValueOrDefault(id);
 

@@ -75,7 +75,7 @@ internal sealed class V3Upkeep(ClusterClock clock, long historyBudget, HeapGauge
         }
 
         var ledFor = clock.GetElapsedTime(_led.Timestamp);
-        if (view.Leases.Due(clock.GetUtcNow(), ledFor).Any())
+        if (view.Leases.Due(clock.GetUtcNow(), ledFor).Any() || view.Leases.Unstarted.Any())
         {
             // One command ends a limited number of leases, so the next tick looks for the rest.
             return new(ledFor);

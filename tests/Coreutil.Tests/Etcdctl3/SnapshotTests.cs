@@ -104,16 +104,6 @@ public sealed class SnapshotTests : Etcdctl3Bench
     }
 
     [Fact]
-    public async Task A_snapshot_of_upstream_etcd_has_a_status_and_is_not_restored_as_an_empty_store()
-    {
-        await using var upstream = await StartUpstreamAsync();
-        await CtlAsync(upstream.Url, $"put a {new string('v', 5000)}", "put b 2", $"snapshot save {PathOf("saved.db")}");
-
-        Assert.Matches("^[0-9a-f]+, 3, ", await CtlAsync(Own, $"snapshot status {PathOf("saved.db")}"));
-        AssertFails(await RunAsync(Own, $"etcdctl3 snapshot restore {PathOf("saved.db")} --data-dir {Member.Data}"), 1, "from upstream");
-    }
-
-    [Fact]
     public async Task Another_file_token_or_revision_makes_a_cluster_that_no_earlier_member_can_join()
     {
         await StartAsync();

@@ -10,8 +10,6 @@ namespace Coreutil.Etcd.Server.Api.V3;
 /// <summary>The service Copy, which has what <c>etcdctl3 copy</c> cannot do with the methods of upstream etcd.</summary>
 internal sealed class CopyService(V3Member member)
 {
-    /// <summary>It leaves the counters room for ever.</summary>
-    private const long HighestRevision = long.MaxValue / 2;
     private const int ListedKeyBytes = 48;
 
     public async Task<DescribeResponse> DescribeAsync(RpcCall call, EmptyRequest request)
@@ -63,18 +61,10 @@ internal sealed class CopyService(V3Member member)
         return new() { Header = member.Header(outcome.Revision) };
     }
 
-    private static bool IsValid(KeyValue key, long revision) =>
-        key is { Key.IsEmpty: false, CreateRevision: > 0, Version: > 0 and <= HighestRevision }
-        && key.CreateRevision <= key.ModRevision
-        && key.ModRevision <= revision;
-
-    private static bool IsValid(LeaseTimeToLiveResponse lease) =>
-        lease is { ID: not 0, TTL: > 0, GrantedTTL: <= LeaseService.LongestTtlSeconds } && lease.TTL <= lease.GrantedTTL;
-
     private RpcError? Refuse(ImportRequest request)
     {
         var config = member.Config;
-        if (request.Revision > HighestRevision || !request.Leases.All(IsValid) || !request.Kvs.All(key => IsValid(key, request.Revision)))
+        if (!StoreImport.IsValid(request.Revision, request.Leases, request.Kvs))
         {
             return V3Errors.Of(RpcCode.InvalidArgument, "the import has a revision, a key or a lease that no store can have");
         }

@@ -26,7 +26,7 @@ internal static class SnapshotCommand
             Flag.Text("initial-cluster-token", "the same word for all members", "etcd-cluster"),
             Flag.Number("bump-revision", "raise the revision by this much more than a billion"),
             Flag.Switch("mark-compacted", ""),
-            Flag.Switch("skip-hash-check", ""),
+            Flag.Switch("skip-hash-check", "take a copy of upstream's member/snap/db, which has no checksum"),
             Flag.Number("initial-memory-map-size", ""),
         },
     };
@@ -131,7 +131,7 @@ internal static class SnapshotCommand
             InitialCluster = given.All("initial-cluster").LastOrDefault() ?? string.Join(',', urls.Select(url => $"{name}={url}")),
             InitialClusterToken = given.Text("initial-cluster-token"),
         };
-        SnapshotRestore.Run(call.Words[0], config, extraRevisions);
+        SnapshotRestore.Run(call.Words[0], config, extraRevisions, given.IsOn("skip-hash-check"), call.Context.Error.WriteLine);
         return call.Context.Error.WriteLineAsync($"Snapshot restored to {config.EffectiveDataDirectory}");
     }
 
