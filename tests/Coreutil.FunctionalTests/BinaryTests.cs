@@ -21,6 +21,30 @@ public sealed class BinaryTests : IDisposable
         Assert.Contains("etcdctl", outcome.Output.Split('\n'));
     }
 
+    [Theory]
+    [InlineData("", "/proc and /dev/null and /dev/urandom: mount proc on /proc, and a devtmpfs on /dev")]
+    [InlineData("mkdir proc; mount -t proc proc proc", "/dev/null and /dev/urandom: mount a devtmpfs on /dev")]
+    [InlineData("mkdir dev; mknod dev/null c 1 3; mknod dev/urandom c 1 9", "/proc: mount proc on /proc")]
+    public async Task A_program_that_fails_in_a_bare_root_directory_names_what_it_lacks(string preparation, string missing)
+    {
+        Assert.SkipUnless(Environment.UserName == "root", "chroot needs root");
+        string[] calls = ["etcd", "node", "unitd", "coreos-cloudinit --from-file /user-data", "fleetctl list-units"];
+
+        foreach (string call in calls)
+        {
+            var outcome = await Published.RunAsync("unshare", ["--mount", "--net", "sh", "-ec", $"""
+                mount -t tmpfs none {_directory.Path}; cd {_directory.Path}; ip link set lo up; cp {Published.Binary} coreutil
+                printf '%s\n' '#cloud-config' 'write_files: [path: /file]' >user-data
+                {preparation}
+                exec env -i /usr/sbin/chroot . /coreutil {call}
+                """]);
+
+            string[] lines = (outcome.Output + outcome.Error).TrimEnd().Split('\n');
+            Assert.True(outcome.ExitCode == 1 && lines.Length > 1, $"{call}: {outcome}");
+            Assert.Equal($"coreutil: the cause may be that this system lacks {missing}", lines[^1]);
+        }
+    }
+
     [Fact]
     public async Task An_HTTP_server_does_not_swallow_SIGQUIT()
     {

@@ -17,7 +17,13 @@ public static class ProcessContext
         EnsureHome();
         try
         {
-            return await run(context, stopping.Token);
+            int exitCode = await run(context, stopping.Token);
+            if (exitCode is not (ExitCode.Success or ExitCode.Interrupted))
+            {
+                await NameMissingFilesAsync(context);
+            }
+
+            return exitCode;
         }
         catch (OperationCanceledException) when (stopping.Token.IsCancellationRequested)
         {
@@ -28,6 +34,7 @@ public static class ProcessContext
 #pragma warning restore CA1031
         {
             await context.Error.WriteLineAsync($"{Path.GetFileName(context.InvokedAs)}: {unforeseen.Reason()}");
+            await NameMissingFilesAsync(context);
             if (context.Variable("COREUTIL_DEBUG") is not null)
             {
                 await context.Error.WriteLineAsync(unforeseen.ToString());
@@ -39,6 +46,14 @@ public static class ProcessContext
         {
             await context.Out.FlushAsync(CancellationToken.None);
             await context.Error.FlushAsync(CancellationToken.None);
+        }
+    }
+
+    private static async Task NameMissingFilesAsync(AppletContext context)
+    {
+        if (KernelFiles.DescribeMissing() is { } missing)
+        {
+            await context.Error.WriteLineAsync($"{Path.GetFileName(context.InvokedAs)}: {missing}");
         }
     }
 

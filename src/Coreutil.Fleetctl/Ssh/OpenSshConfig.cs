@@ -41,7 +41,10 @@ internal sealed partial class OpenSshConfig
     {
         string[] userOption = user is null ? [] : ["-l", user];
         var config = new OpenSshConfig(await AskAsync("ssh", ["-G", "-T", .. userOption, "--", host], input: "", cancel));
-        if (user is null && config.User == Environment.UserName && !await NamesUserAsync(host, cancel))
+
+        // Without /etc/passwd ssh has answered nothing, and the own name cannot be read.
+        bool isOwnName = config.User is not null && config.User == Environment.UserName;
+        if (user is null && isOwnName && !await NamesUserAsync(host, cancel))
         {
             config.User = null;
         }

@@ -181,8 +181,15 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     // ssh starts a program without arguments, so create a link whose name selects the applet.
     private DirectoryInfo CreateAskDirectory()
     {
-        var directory = Directory.CreateTempSubdirectory("fleetctl-");
-        File.CreateSymbolicLink(Path.Combine(directory.FullName, SshAskApplet.Name), context.ExecutablePath);
-        return directory;
+        try
+        {
+            var directory = Directory.CreateTempSubdirectory("fleetctl-");
+            File.CreateSymbolicLink(Path.Combine(directory.FullName, SshAskApplet.Name), context.ExecutablePath);
+            return directory;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new SshException($"cannot start ssh without a directory in {Path.GetTempPath()}: create it, or set TMPDIR", failure);
+        }
     }
 }

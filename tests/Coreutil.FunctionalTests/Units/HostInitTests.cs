@@ -39,7 +39,8 @@ public sealed class HostInitTests : IDisposable
 
         var outcome = await Published.RunAsync("/usr/sbin/chroot", [_directory.Path, "/bin/coreutil", "unitd"]);
 
-        Assert.Equal((1, "coreutil: /dev/urandom is missing: mount a devtmpfs on /dev first\n"), (outcome.ExitCode, outcome.Error));
+        Assert.Equal(1, outcome.ExitCode);
+        Assert.StartsWith("coreutil: /dev/urandom is missing: mount a devtmpfs on /dev first\n", outcome.Error, StringComparison.Ordinal);
     }
 
     // OpenRC cannot be installed beside another init system. Its packages are therefore only unpacked, and mounted over /usr and /etc for the test.

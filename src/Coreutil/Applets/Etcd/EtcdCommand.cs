@@ -53,14 +53,9 @@ internal static partial class EtcdCommand
             config = settings.AutoTls.Apply(config, context.Time.GetUtcNow());
             await roles.RunAsync(config, settings.Joining, cancel);
         }
-        catch (Exception refused) when (refused is EtcdStartException or TlsFilesException)
+        catch (Exception refused) when (refused is EtcdStartException or TlsFilesException or IOException)
         {
             LogCannotStart(logger, refused.Message);
-            return ExitCode.Failure;
-        }
-        catch (IOException)
-        {
-            // The server has already logged the failure.
             return ExitCode.Failure;
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
