@@ -30,6 +30,7 @@ OrderedDictionary<string, Action<Bench>> groups = new()
     ["gateway"] = Gateway.Measure,
     ["fleetctl"] = Fleetctl.Measure,
     ["deploy"] = Deploy.Measure,
+    ["scaling"] = Scaling.Measure,
     ["shipping"] = Shipping.Measure,
     ["client"] = Client.Measure,
     ["images"] = ImageShipping.Measure,

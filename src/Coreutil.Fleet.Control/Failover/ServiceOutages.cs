@@ -17,6 +17,8 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
 
     private ClusterState After => field ??= Forecast.Settle(state with { Machines = state.Machines.RemoveRange(lost), Move = null });
 
+    private Board BoardAfter => field ??= new(After);
+
     /// <summary>Returns the healthy copies of a service.</summary>
     public IEnumerable<(Job Job, string Machine)> CopiesOf(IEnumerable<Job> instances) =>
         from job in instances
@@ -85,7 +87,7 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
 
         if (!After.Machines.ContainsKey(After.Jobs[job.Name].TargetMachine ?? ""))
         {
-            string reason = Schedule.WhyNowhere(After.Jobs[job.Name], After, new(After), isShort: true);
+            string reason = Schedule.WhyNowhere(After.Jobs[job.Name], After, BoardAfter, isShort: true);
             string remedy = job.Requirements.MachineId is null ? "add a machine" : "remove MachineID=";
             return Outage.Lasting(job.Service, $"no other machine fits ({reason})", remedy);
         }

@@ -8,11 +8,11 @@ using Coreutil.Tests.Shared;
 namespace Coreutil.Benchmarks.Groups;
 
 /// <summary>Plans and runs deployments on one machine. Upstream fleet has no deployments.</summary>
-internal sealed class Deploy(Bench bench, string state, Child fleetd)
+internal sealed class Deploy(Bench bench, LoneFleet fleet)
 {
     private static readonly Contender _ours = new("coreutil", Role.Ours, Bench.Binary);
 
-    private string[] Fleetctl => [Bench.Binary, "fleetctl", "--endpoint", SocketIn(state)];
+    private string[] Fleetctl => fleet.Fleetctl;
 
     public static void Measure(Bench bench)
     {
@@ -25,37 +25,22 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
         OnNewMachine(bench, deploy => deploy.MeasureApplications());
     }
 
-    private static void OnNewMachine(Bench bench, Action<Deploy> measure)
+    private static void OnNewMachine(Bench bench, Action<Deploy> measure) => LoneFleet.Run(bench, fleet =>
     {
-        using var etcd = new Cluster(bench, new("coreutil", Role.Ours, Bench.Binary, "etcd"));
-        string state = Directory.CreateDirectory(bench.NewPath("fleet")).FullName;
-        File.WriteAllText($"{state}/key", $"{Guid.NewGuid()}");
-
-        // fleetd would start a unitd that outlives it.
-        using var unitd = new Child(bench, Bench.Binary, "unitd", "--state-dir", $"{state}/unitd");
-        bench.Until("unitd's socket", unitd, () => File.Exists($"{state}/unitd/unitd.sock"));
-        using var fleetd = new Child(
-            bench, Bench.Binary, "fleetd", "--config=/dev/null", $"--etcd-servers={etcd.Leader.Url}", $"--state-dir={state}",
-            $"--listen={SocketIn(state)}", $"--docker-endpoint=unix://{state}/docker.sock", "--unit-manager=embedded",
-            $"--secret-key-file={state}/key", $"--credentials-dir={state}/credentials", $"--fetch-dir={state}/fetched",
-            "--machine-id=m1", "--public-ip=127.0.0.1");
-        var deploy = new Deploy(bench, state, fleetd);
-        bench.Until("fleetd's API", fleetd, () => bench.Succeeds([.. deploy.Fleetctl, "list-machines"]));
-        measure(deploy);
-    }
+        measure(new Deploy(bench, fleet));
+        return true;
+    });
 
     /// <summary>Answers one request, so a later deployment works only with the cache.</summary>
     private static async Task ServeOnceAsync(HttpListener server, byte[] body) =>
         (await server.GetContextAsync()).Response.Close(body, willBlock: true);
-
-    private static string SocketIn(string state) => $"unix://{state}/fleet.sock";
 
     private void MeasureDryRun(int count)
     {
         bench.Run([.. Fleetctl, "load", .. Directory.GetFiles(WriteUnits(count, version: 1))]);
         string changed = WriteUnits(count, version: 2);
 
-        double cpu = fleetd.Usage.CpuSeconds;
+        double cpu = fleet.Fleetd.Usage.CpuSeconds;
         double milliseconds = bench.Median(_ =>
         {
             var watch = Stopwatch.StartNew();
@@ -63,7 +48,7 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
             Bench.Require(plan.Contains($"unit{count}.service", StringComparison.Ordinal), $"the plan lacks a unit: {plan}");
             return watch.Elapsed.TotalMilliseconds;
         });
-        double used = (fleetd.Usage.CpuSeconds - cpu) / bench.Scale.Repeats;
+        double used = (fleet.Fleetd.Usage.CpuSeconds - cpu) / bench.Scale.Repeats;
         bench.Record(_ours, $"{count:N0} units: deploy --dry-run", milliseconds, "ms");
         bench.Record(_ours, $"{count:N0} units: deploy --dry-run, CPU of fleetd", used * 1e3, "ms");
     }
@@ -75,7 +60,7 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
         using var server = new HttpListener { Prefixes = { url } };
         server.Start();
         _ = ServeOnceAsync(server, program);
-        bench.Run([.. Fleetctl, "secret", "set", "password", $"{state}/key"]);
+        bench.Run([.. Fleetctl, "secret", "set", "password", $"{fleet.State}/key"]);
         string supplies = $"[X-Fleet]\nCredential=password\nFetch={url}sleep sha256:{Convert.ToHexStringLower(SHA256.HashData(program))}\n";
 
         // The first deployment of each unit creates it, and downloads the program.
@@ -90,9 +75,9 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
 
         double Time(string name, string directory, int version, string rules)
         {
-            File.WriteAllText($"{state}/{name}.service", $"[Service]\nExecStart={directory}/sleep {1000 + version}\n{rules}");
+            File.WriteAllText($"{fleet.State}/{name}.service", $"[Service]\nExecStart={directory}/sleep {1000 + version}\n{rules}");
             var watch = Stopwatch.StartNew();
-            bench.Run([.. Fleetctl, "deploy", "--wait=0s", $"{state}/{name}.service"]);
+            bench.Run([.. Fleetctl, "deploy", "--wait=0s", $"{fleet.State}/{name}.service"]);
             return watch.Elapsed.TotalMilliseconds;
         }
     }
@@ -110,17 +95,9 @@ internal sealed class Deploy(Bench bench, string state, Child fleetd)
         {
             string files = WriteUnits(count: 2, 1000 + ++version);
             var watch = Stopwatch.StartNew();
-            var commands = Enumerable.Range(1, count)
-                .Select(number => new Child(bench, [.. Fleetctl, "deploy", "--wait=0s", $"--app=app{number}", files])).ToList();
-            try
-            {
-                commands.ForEach(command => Bench.Require(command.WaitForExit() == 0, $"a deployment failed: {command}"));
-                return watch.Elapsed.TotalMilliseconds;
-            }
-            finally
-            {
-                commands.ForEach(command => command.Dispose());
-            }
+            var apps = Enumerable.Range(1, count).Select(number => $"--app=app{number}");
+            bench.RunTogether(apps.Select(app => (string[])[.. Fleetctl, "deploy", "--wait=0s", app, files]));
+            return watch.Elapsed.TotalMilliseconds;
         }
     }
 

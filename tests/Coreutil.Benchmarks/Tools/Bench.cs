@@ -50,6 +50,20 @@ internal sealed class Bench(Scale scale, CancellationToken cancel) : IDisposable
         return child.Output;
     }
 
+    /// <summary>Runs the commands at the same time. Each must succeed.</summary>
+    public void RunTogether(IEnumerable<string[]> commands)
+    {
+        var children = commands.Select(command => new Child(this, command)).ToList();
+        try
+        {
+            children.ForEach(child => Require(child.WaitForExit() == 0, $"a command failed: {child}"));
+        }
+        finally
+        {
+            children.ForEach(child => child.Dispose());
+        }
+    }
+
     public bool Succeeds(params string[] command)
     {
         using var child = new Child(this, command);

@@ -30,6 +30,8 @@ internal sealed record Scale
         Machines = [2, 4],
         Units = [2, 10],
         DeployedUnits = [2, 20],
+        Instances = 5,
+        Applications = 1,
         ImageMegabytes = 10,
         ShippedFiles = 300,
         ShippedMegabytes = [2, 20],
@@ -87,6 +89,10 @@ internal sealed record Scale
     public int[] Units { get; init; } = [10, 100, 1_000];
 
     public int[] DeployedUnits { get; init; } = [200, 2_000];
+
+    public int Instances { get; init; } = 100;
+
+    public int Applications { get; init; } = 10;
 
     public int ImageMegabytes { get; init; } = 300;
 
