@@ -47,8 +47,15 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         // That application may have no units at present, because its deployment has failed for the old value.
         bool concernsPermanent = lacking.Concat(snapshot.Jobs.Values.Where(UsesChanging)).Any(job => !snapshot.IsOfPreview(job))
             || snapshot.Deployments.Values.Select(deployment => deployment.Plan).Any(HasUsedChanging);
-        var isLater = lacking.ToLookup(job => concernsPermanent && snapshot.IsOfPreview(job));
+
+        // If the permanent units have their values already, a repeated command still waits for no preview.
+        bool isShared = snapshot.Jobs.Values.Any(job => !snapshot.IsOfPreview(job) && UsesAny(job));
+        var isLater = lacking.ToLookup(job => snapshot.IsOfPreview(job) && (concernsPermanent || (isShared && IsDeploying(job.App))));
         return OfUnits([.. isLater[false]]) with { LaterPreviews = [.. isLater[true].Select(job => job.App).OfType<string>().Distinct()] };
+
+        bool IsDeploying(string? preview) => snapshot.OpenDeployments.Any(deployment => deployment.Plan.App == preview);
+
+        bool UsesAny(Job job) => secrets.Any(secret => job.Application.SecretNames.Contains(secret.Name));
 
         bool UsesChanging(Job job) => job.Application.SecretNames.Intersect(changing).Any();
 

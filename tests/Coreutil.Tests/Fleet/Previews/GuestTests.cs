@@ -178,6 +178,32 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
+    public void The_repeated_deployment_of_a_shared_secret_waits_for_no_preview()
+    {
+        StartProduction();
+        (string, string) web = ("web", Text("v9", "Credential=key"));
+        _fleet.Type($"{_fleet.Deploy("pr", web, ("other", Text("v7")))} --expire 2h");
+        _fleet.Hold($"{_fleet.Deploy("pr", web, ("other", Text("v8")))} --expire 2h");
+        _fleet.Proceeds($"secret set key {_fleet.Write("value", "two")}");
+
+        _fleet.Proceeds("secret deploy key").Says("All permanent units have the current value of key.");
+
+        _fleet.Type("rollback --abort --app pr");
+        _fleet.Pass(60);
+        Assert.Equal("two", Assert.Single(_fleet.Find("pr-web")!.Credentials).Value);
+    }
+
+    [Fact]
+    public void A_file_that_is_only_submitted_cannot_give_up_the_data_of_production()
+    {
+        string file = Text("db", "Sticky=true", "StateDirectory=notes\n");
+        _fleet.Type(_fleet.Deploy("shop", ("db", file)));
+        _fleet.Type($"submit {_fleet.Write("db.service", file)}");
+
+        _fleet.Expect(1, "data use --empty db.service").Says("is the data of shop-db.service: name that unit");
+    }
+
+    [Fact]
     public void A_preview_keeps_no_service_of_production_from_being_pruned()
     {
         StartProduction();
