@@ -67,7 +67,7 @@ internal static class CheckRules
     /// <param name="hasMember">Only a member of etcd protects keys.</param>
     public static CheckResult OfProtection(MemberView view, Protection own, bool hasMember)
     {
-        const string Remedy = "give all machines the same ETCD_PROTECTED_KEYS and FLEET_FENCE";
+        const string Remedy = "give all machines the same ETCD_PROTECTED_KEYS and FLEET_FENCE, which setup's --fence sets";
         var missing = (hasMember ? view.Protection : view.Protection with { Keys = [] }).Beyond(own);
         return missing.IsNone
             ? new("protection", Level.Ok, $"this machine has all protection of {view.Member.Address}")

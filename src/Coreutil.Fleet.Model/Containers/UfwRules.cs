@@ -12,6 +12,8 @@ public sealed class UfwRules(IEnumerable<string> lines)
 
     public bool IsOn => _lines.Contains("ENABLED=yes");
 
+    public bool DeniesOutgoing => IsOn && _lines.Any(line => line is "DEFAULT_OUTPUT_POLICY=DROP" or "DEFAULT_OUTPUT_POLICY=REJECT");
+
     private bool DeniesByDefault => IsOn && !_lines.Contains("DEFAULT_INPUT_POLICY=ACCEPT");
 
     private IEnumerable<string[]> Rules =>

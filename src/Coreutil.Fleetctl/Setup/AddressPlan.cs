@@ -19,14 +19,18 @@ internal sealed class AddressPlan(SetupPlan plan)
         plan.Options.IsOn("--private-ports") ?? PresentPorts.IsOn, plan.Options.ValueOf("--private-ports-allow") ?? PresentPorts.Allowed);
 
     /// <summary>
-    /// The ways between two hosts that this command brings into use. Those between workers are left out, because they are many.
+    /// The ways between two hosts. Those between workers are left out, because they are many. A wrong network has none.
     /// </summary>
-    public IEnumerable<(HostSurvey From, HostSurvey To)> NewWays =>
-        from caller in plan.Hosts
+    public IEnumerable<(HostSurvey From, HostSurvey To)> Ways =>
+        from caller in IsNetworkWrong ? [] : plan.Hosts
         from called in plan.Hosts
-        where caller != called && !(caller.IsWorker && called.IsWorker) && (Arrives(caller) || Arrives(called))
-        where Of(called) is not null
+        where caller != called && !(caller.IsWorker && called.IsWorker) && Of(called) is not null
         select (caller, called);
+
+    private bool IsNetworkWrong => plan.Hosts.Any(host => FindOutsider(host) is { IsFault: true });
+
+    /// <summary>True if this command brings the way between the hosts into use.</summary>
+    public bool IsNewWay(HostSurvey from, HostSurvey to) => Arrives(from) || Arrives(to);
 
     /// <summary>
     /// Returns null if the survey cannot tell. Without a choice, a host that joins takes its address towards the first one.
@@ -50,7 +54,7 @@ internal sealed class AddressPlan(SetupPlan plan)
     public IEnumerable<Finding> Examine() =>
     [
         .. plan.Hosts.Select(FindOutsider).OfType<Finding>(),
-        .. NewWays.Select(way => FindFiltered(way.From, way.To)).OfType<Finding>().DistinctBy(finding => finding.Host),
+        .. Ways.Select(way => FindFiltered(way.From, way.To)).OfType<Finding>().DistinctBy(finding => finding.Host),
         .. SuggestNetwork(),
     ];
 
@@ -66,9 +70,10 @@ internal sealed class AddressPlan(SetupPlan plan)
             return null;
         }
 
+        string guess = FindCommonNetwork(host) is { } common ? $", perhaps to {common}" : "";
         return host.IsInCluster
             ? new(host, $"it has no address in {network}, so it stays at {host.OwnAddress}", IsFault: false)
-            : new(host, $"it has no address in {network}: correct --network", IsFault: true);
+            : new(host, $"it has no address in {network}: correct --network{guess}", IsFault: true);
     }
 
     /// <summary>The filter of the private ports knows a machine only by its address in the cluster.</summary>
@@ -76,7 +81,8 @@ internal sealed class AddressPlan(SetupPlan plan)
     {
         string? own = Of(caller);
         bool isBehindRouter = !caller.Addresses.Contains(own);
-        if (!WantedPorts.IsOn || isBehindRouter || caller.SourceTowards(Of(called)) is not { } source)
+        bool isJudged = WantedPorts.IsOn && IsNewWay(caller, called) && !isBehindRouter;
+        if (!isJudged || caller.SourceTowards(Of(called)) is not { } source)
         {
             return null;
         }
@@ -89,13 +95,19 @@ internal sealed class AddressPlan(SetupPlan plan)
     private IEnumerable<Finding> SuggestNetwork()
     {
         var exposed = Array.Find(plan.Order, host => Of(host) is { } address && PublicAddress.Is(address));
-        if (plan.Network is not null || exposed is null || !plan.Hosts.Any(Arrives))
+        if (plan.Network is not null || exposed is null || !plan.Hosts.Any(Arrives) || FindCommonNetwork(exposed) is not { } network)
         {
             return [];
         }
 
-        var common = exposed.PrivateNetworks.Where(network => plan.Hosts.All(host => host.AddressIn(network) is not null));
-        return common.OrderByDescending(network => network.PrefixLength).Take(1).Select(network => new Finding(
-            exposed, $"it uses the public address {Of(exposed)}: to use its private network, add --network {network} before --", false));
+        string text = $"it uses the public address {Of(exposed)}: to use its private network, add --network {network} before --";
+        return [new(exposed, text, IsFault: false)];
+    }
+
+    /// <summary>Returns the narrowest private network of this host in which all hosts have an address, or null.</summary>
+    private IPNetwork? FindCommonNetwork(HostSurvey own)
+    {
+        var common = own.PrivateNetworks.Where(network => plan.Hosts.All(host => host.AddressIn(network) is not null));
+        return common.OrderByDescending(network => network.PrefixLength).Cast<IPNetwork?>().FirstOrDefault();
     }
 }

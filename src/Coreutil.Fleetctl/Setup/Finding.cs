@@ -5,11 +5,15 @@ namespace Coreutil.Fleetctl.Setup;
 /// <param name="Commands">They mend it, if root runs them on that host.</param>
 internal sealed record Finding(HostSurvey Host, string Text, bool IsFault, params string[] Commands)
 {
+    /// <summary>The commands need the internet, so all others run on all hosts before them.</summary>
+    public bool IsDownload { get; init; }
+
     /// <summary>Returns one command for the user's computer that mends all it can on all hosts, or null if it can mend nothing.</summary>
     public static string? FormatCommands(IEnumerable<Finding> findings)
     {
-        var byHost = findings.Where(finding => finding.Commands.Length > 0).GroupBy(finding => finding.Host);
-        string[] lines = [.. byHost.Select(ofHost => Format(ofHost.Key, ofHost.SelectMany(finding => finding.Commands)))];
+        var curable = findings.Where(finding => finding.Commands.Length > 0).OrderBy(finding => finding.IsDownload);
+        var byHost = curable.GroupBy(finding => (finding.Host, finding.IsDownload));
+        string[] lines = [.. byHost.Select(ofHost => Format(ofHost.Key.Host, ofHost.SelectMany(finding => finding.Commands)))];
         return lines.Length == 0 ? null : $"    {string.Join(" &&\n    ", lines)}";
 
         static string Format(HostSurvey survey, IEnumerable<string> commands) =>

@@ -36,7 +36,7 @@ internal sealed class FirewallRules(SetupPlan plan)
         int.TryParse(text, CultureInfo.InvariantCulture, out int port) && port is >= FirstUnitPort and <= LastUnitPort;
 
     private Finding?[] Examine(HostSurvey host) =>
-        [FindBlockedCluster(host), FindBlockedUnits(host), FindClosedIngress(host), FindClosedBridge(host)];
+        [FindBlockedCluster(host), FindBlockedUnits(host), FindClosedExit(host), FindClosedIngress(host), FindClosedBridge(host)];
 
     private IEnumerable<int> ListClusterPorts(HostSurvey from, HostSurvey to)
     {
@@ -54,15 +54,17 @@ internal sealed class FirewallRules(SetupPlan plan)
     }
 
     private HostSurvey[] FindCallers(HostSurvey host, Func<HostSurvey, bool> isBlocked) =>
-        [.. plan.Addresses.NewWays.Where(way => way.To == host).Select(way => way.From).Where(isBlocked)];
+        [.. plan.Addresses.Ways.Where(way => way.To == host).Select(way => way.From).Where(isBlocked)];
 
+    /// <summary>Machines that are in the cluster already lose only some commands without the port of the API.</summary>
     private Finding? FindBlockedCluster(HostSurvey host)
     {
         string? address = plan.Addresses.Of(host);
         var callers = FindCallers(host, caller => ListClusterPorts(caller, host).Any(port => caller.IsBlockedFrom(address, port)));
         string text = $"{Names(callers)} cannot reach its TCP ports {PeerPort} to {ApiPort} at {address}: "
             + "open them in its firewall, and in that of the provider";
-        return callers.Length == 0 ? null : new(host, text, IsFault: true, Admit(host, callers, PeerPort, ApiPort));
+        bool isFault = callers.Any(caller => plan.Addresses.IsNewWay(caller, host) || caller.IsBlockedFrom(address, PeerPort));
+        return callers.Length == 0 ? null : new(host, text, isFault, Admit(host, callers, PeerPort, ApiPort));
     }
 
     /// <summary>A cluster that has no such ports yet works without them, and so does one without an ingress.</summary>
@@ -71,10 +73,25 @@ internal sealed class FirewallRules(SetupPlan plan)
         string? address = plan.Addresses.Of(host);
         int[] ends = [FirstUnitPort, LastUnitPort];
         var callers = FindCallers(host, caller => ends.All(port => caller.IsBlockedFrom(address, port)));
-        bool breaksSite = host.All("unit-port").Any(IsUnitPort) && callers.Any(caller => plan.IngressOf(caller).IsEnabled);
+        bool breaksSite = host.All("unit-port").Any(IsUnitPort) && callers.Any(NeedsUnits);
         string text = $"{Names(callers)} cannot reach its TCP ports {FirstUnitPort} to {LastUnitPort} at {address}, "
             + "on which services listen: open them too";
         return callers.Length == 0 ? null : new(host, text, breaksSite, Admit(host, callers, FirstUnitPort, LastUnitPort));
+
+        // A firewall may open just the ports that are in use, so a present machine tells whether it misses one.
+        bool NeedsUnits(HostSurvey caller) => plan.Addresses.IsNewWay(caller, host)
+            ? plan.IngressOf(caller).IsEnabled
+            : caller["unreachable"].Contains($"{address}:", StringComparison.Ordinal);
+    }
+
+    /// <summary>A trial cannot tell which of two firewalls has dropped it.</summary>
+    private Finding? FindClosedExit(HostSurvey host)
+    {
+        var blocked = host.All("blocked").Select(trial => plan.WidenToNetwork(trial.Split(' ')[0])).Distinct();
+        string ports = $"{PeerPort}:{ApiPort},{FirstUnitPort}:{LastUnitPort}";
+        string[] commands = [.. blocked.Select(target => $"ufw allow out to {target} port {ports} proto tcp")];
+        bool isSuspect = commands.Length > 0 && UfwOf(host).DeniesOutgoing;
+        return isSuspect ? new(host, "its ufw denies outgoing connections", IsFault: false, commands) : null;
     }
 
     private Finding? FindClosedIngress(HostSurvey host)

@@ -84,11 +84,22 @@ internal sealed class OptionRules(SetupPlan plan)
         yield return (FirewallRules.ApiPort, IPAddress.Any);
     }
 
-    private static IEnumerable<string> CheckMetrics(HostSurvey host, string value)
+    private IEnumerable<string> CheckMetrics(HostSurvey host, string value)
     {
-        if (MetricsAddress.TryParse(value, out var metrics, out _) && host.FindListener(metrics.Port, metrics.Address) is { } program)
+        if (!MetricsAddress.TryParse(value, out var metrics, out _))
+        {
+            yield break;
+        }
+
+        if (host.FindListener(metrics.Port, metrics.Address) is { } program)
         {
             yield return $"{program} listens on port {metrics.Port}: give --metrics another one";
+        }
+
+        bool HasAddress(HostSurvey one) => one.Addresses.Contains($"{metrics.Address}");
+        if (!HasAddress(host) && Array.Find(plan.Hosts, HasAddress) is { } owner)
+        {
+            yield return $"--metrics has the address of {owner.Name}: give all hosts 0.0.0.0:{metrics.Port}, or name one host at a time";
         }
     }
 }

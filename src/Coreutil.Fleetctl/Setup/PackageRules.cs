@@ -27,7 +27,8 @@ internal sealed class PackageRules(SetupPlan plan)
     {
         string? manager = Array.Find(PackageManagers.Programs, host.Has);
         string names = string.Join(' ', packages);
-        return new(host, $"{lack}: {PackageManagers.Advise(manager, names)}", isFault, PackageManagers.CommandsFor(manager, names));
+        string text = $"{lack}: {PackageManagers.Advise(manager, names)}";
+        return new(host, text, isFault, PackageManagers.CommandsFor(manager, names)) { IsDownload = true };
     }
 
     private IEnumerable<string> ListNeeded(HostSurvey host)

@@ -18,9 +18,11 @@ internal sealed class PlanSurvey(SetupPlan plan, CancellationToken cancel)
         var addresses = plan.Addresses;
         await plan.Order[0].AskAsync(["find_sources", AddressPlan.Outside], cancel);
         await AskAllAsync(host => plan.Joins(host) && addresses.Of(plan.Order[0]) is { } first ? [first] : [], "find_sources");
-        var called = addresses.NewWays.ToLookup(way => way.From, way => (Host: way.To, Address: addresses.Of(way.To)!));
+        var called = addresses.Ways.ToLookup(way => way.From, way => (Host: way.To, Address: addresses.Of(way.To)!));
         await AskAllAsync(host => called[host].Select(other => other.Address), "find_sources");
         await AskAllAsync(ListTrials, "find_blocked");
+        var hindered = plan.Hosts.Where(host => host.IsInCluster && host.All("blocked").Any());
+        await Task.WhenAll(hindered.Select(host => host.AskAsync(["find_unreachable"], cancel)));
 
         IEnumerable<string> ListTrials(HostSurvey host) =>
             from other in called[host]

@@ -12,6 +12,9 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
 {
     private static readonly TimeSpan _tunnelTimeout = TimeSpan.FromMinutes(3);
 
+    /// <summary><c>ufw limit</c> counts the logins of 30 seconds.</summary>
+    private static readonly TimeSpan _limitPause = TimeSpan.FromSeconds(32);
+
     private readonly SshClient _ssh = new([settings], context);
     private RootShell? _shell;
 
@@ -31,7 +34,7 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
     {
         try
         {
-            _shell = await RootShell.OpenAsync(_ssh, context, cancel);
+            await PassLimitAsync(async () => _shell = await RootShell.OpenAsync(_ssh, context, cancel), cancel);
         }
         catch (SshException failure) when (Settings.Fallback is not null)
         {
@@ -55,15 +58,19 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
     /// <exception cref="SshException">The tunnel does not work.</exception>
     public async Task TryTunnelAsync(CancellationToken cancel)
     {
-        using var ssh = new SshClient([Settings with { MayShareLogin = false }], context);
-        using var api = new FleetApiClient(new(FleetctlSession.DefaultEndpoint), new() { Open = ssh.Open });
         try
         {
-            await api.ListMachinesAsync(cancel).WaitAsync(_tunnelTimeout, context.Time, cancel);
+            await PassLimitAsync(() => AskFleetdAsync(cancel), cancel, hasLoggedIn: true);
         }
-        catch (Exception failure) when (failure is FleetApiException or TimeoutException)
+        catch (SshException) when (Settings.Bastion.IsShared)
         {
-            throw new SshException($"{Name}: the tunnel does not work: {(SshException.FindIn(failure) ?? failure).Message}", failure);
+            if (!await _ssh.RetireSharedLoginAsync(cancel))
+            {
+                throw;
+            }
+
+            await context.Error.WriteLineAsync($"{Name}: ssh's shared login lacks the new group, so further connections get a new one");
+            await PassLimitAsync(() => AskFleetdAsync(cancel), cancel, hasLoggedIn: true);
         }
     }
 
@@ -83,6 +90,34 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
     {
         _shell?.Dispose();
         _ssh.Dispose();
+    }
+
+    private async Task AskFleetdAsync(CancellationToken cancel)
+    {
+        using var api = new FleetApiClient(new(FleetctlSession.DefaultEndpoint), new() { Open = _ssh.Open });
+        try
+        {
+            await api.ListMachinesAsync(cancel).WaitAsync(_tunnelTimeout, context.Time, cancel);
+        }
+        catch (Exception failure) when (failure is FleetApiException or TimeoutException)
+        {
+            throw new SshException($"{Name}: the tunnel does not work: {(SshException.FindIn(failure) ?? failure).Message}", failure);
+        }
+    }
+
+    /// <summary>Repeats a login after a pause if the cause of its refusal may be the logins of this command.</summary>
+    private async Task PassLimitAsync(Func<Task> logIn, CancellationToken cancel, bool hasLoggedIn = false)
+    {
+        try
+        {
+            await logIn();
+        }
+        catch (SshException failure) when (failure.IsRefused && (hasLoggedIn || Settings.Bastion.HasJumpHost))
+        {
+            await context.Error.WriteLineAsync($"{Name}: waiting {_limitPause.TotalSeconds} seconds, in case 'ufw limit' has refused it");
+            await Task.Delay(_limitPause, context.Time, cancel);
+            await logIn();
+        }
     }
 
     /// <summary>If both logins fail, the user must repair the configured one.</summary>

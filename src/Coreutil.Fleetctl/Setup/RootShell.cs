@@ -68,6 +68,11 @@ internal sealed class RootShell : IDisposable
     public static string Explain(SshSettings settings, int? exitCode, string said)
     {
         var (user, host, port) = settings.Bastion;
+        if (exitCode == NoSudo && Says("must have a tty"))
+        {
+            return $"sudo demands a terminal: log in as root, or add 'Defaults:{user} !requiretty' with visudo";
+        }
+
         if (exitCode == NoSudo)
         {
             return $"{user} cannot use sudo without a password: log in as root, or add '{user} ALL=(ALL) NOPASSWD:ALL' with visudo";
@@ -176,8 +181,9 @@ internal sealed class RootShell : IDisposable
         int? exitCode = _process.HasExited ? _process.ExitCode : null;
 
         // An ssh that a signal has ended has lost its connection too.
-        string reason = Explain(_ssh.Settings, exitCode > 128 ? SshClient.OwnFailure : exitCode, Volatile.Read(ref _said));
-        return new($"{_ssh.Settings.Bastion.Host}: {reason}");
+        string said = Volatile.Read(ref _said);
+        string reason = Explain(_ssh.Settings, exitCode > 128 ? SshClient.OwnFailure : exitCode, said);
+        return new($"{_ssh.Settings.Bastion.Host}: {reason}") { Said = said };
     }
 
     private async Task RelayAsync(StreamReader error)

@@ -83,7 +83,6 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
     public string? FindWrongOption() =>
         Hosts.Any(host => VersionOf(host) > Version.Parse(ProgramVersion.Current)) ? null : Options.FindError();
 
-    /// <summary>The packages come last, so that a missing one does not keep the commands before it from running.</summary>
     public Finding[] Examine() =>
     [
         .. Hosts.SelectMany(FindFaults),
@@ -114,7 +113,7 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
 
         if (wanted is null || wanted < _oldest)
         {
-            return $"it needs coreutil {_oldest} or later: name such a directory with --release";
+            return $"it needs coreutil {_oldest} or later: name the directory of such a release with --release";
         }
 
         if (Release is not null && host.Has("package"))

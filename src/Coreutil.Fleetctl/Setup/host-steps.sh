@@ -56,7 +56,8 @@ survey_network() {
   ip -o route | sed 's/^/route=/'
   ss -Hltnp | sed 's/^/listener=/'
   grep -o '"allowed":"[^"]*' /var/lib/fleet/private-ports.json | sed 's/.*"/allowed=/'
-  grep -hE '^(ENABLED=|DEFAULT_INPUT_POLICY=|### tuple)' /etc/ufw/ufw.conf /etc/default/ufw /etc/ufw/user*.rules | sed 's/^/ufw=/'
+  grep -hE '^(ENABLED=|DEFAULT_(IN|OUT)PUT_POLICY=|### tuple)' /etc/ufw/ufw.conf /etc/default/ufw /etc/ufw/user*.rules |
+    sed 's/^/ufw=/'
   if firewall-cmd --quiet --state; then
     echo has=firewalld
     for opened in $(firewall-cmd --list-ports) $(firewall-cmd --list-services); do echo "firewalld=$opened"; done
@@ -91,6 +92,9 @@ find_blocked() {
   done
   wait
 }
+
+# find_unreachable: prints the instances that this machine needs, and cannot reach.
+find_unreachable() { coreutil setup check 2>&1 | sed -n 's/.*cannot reach the instances at /unreachable=/p'; }
 
 # find_obstacles VERSION: prints what keeps this host from going back to that release.
 find_obstacles() {

@@ -25,27 +25,43 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
 
     /// <summary>
     /// Returns the logins for a machine of the cluster. fleet knows it by an address, for which few users have an entry. Without one it is
-    /// taken for a twin of the tunnel's host.
+    /// taken for the host of the tunnel that has this address, or else for a twin of the chosen one.
     /// </summary>
+    /// <param name="choices">All hosts of the tunnel.</param>
     /// <param name="port">The typed port, or null.</param>
     public async Task<(SshLogin Login, SshLogin? Fallback)> ForMachineAsync(
-        SshSettings settings, string host, int? port, CancellationToken cancel)
+        SshSettings settings, IEnumerable<SshSettings> choices, string host, int? port, CancellationToken cancel)
     {
         var plain = new SshLogin(settings.Username ?? SshSettings.DefaultUser, host, port ?? SshSettings.DefaultPort);
         var config = await readConfig(host, settings.Username, cancel);
         var configured = plain with { User = settings.Username ?? config.User ?? plain.User, Port = port ?? config.Port };
         if (configured == plain && settings.Tunnel.Length > 0)
         {
-            var ofTunnel = await readConfig(settings.Bastion.Host, settings.TypedUser, cancel);
+            var (twin, ofTunnel) = await FindTwinAsync(settings, choices, host, cancel);
             configured = plain with
             {
-                User = settings.Username ?? config.User ?? settings.Bastion.User,
-                Port = port ?? (settings.TypedPort is null ? settings.Bastion.Port : plain.Port),
+                User = settings.Username ?? config.User ?? twin.Bastion.User,
+                Port = port ?? (twin.TypedPort is null ? twin.Bastion.Port : plain.Port),
                 IdentityFiles = ofTunnel.IdentityFiles.Except(config.IdentityFiles).Any() ? ofTunnel.IdentityFiles : plain.IdentityFiles,
             };
         }
 
         return await AddKnownHostsAsync(configured, plain, settings, config, cancel);
+    }
+
+    private async Task<(SshSettings Settings, OpenSshConfig Config)> FindTwinAsync(
+        SshSettings chosen, IEnumerable<SshSettings> choices, string address, CancellationToken cancel)
+    {
+        foreach (var choice in choices)
+        {
+            var config = await readConfig(choice.Bastion.Host, choice.TypedUser, cancel);
+            if (config["hostname"] == address)
+            {
+                return (choice, config);
+            }
+        }
+
+        return (chosen, await readConfig(chosen.Bastion.Host, chosen.TypedUser, cancel));
     }
 
     private async Task<(SshLogin, SshLogin?)> AddKnownHostsAsync(
@@ -58,7 +74,13 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
     /// <summary>If fleetctl's own file has the host, or the user has named a file, that file decides alone.</summary>
     private async Task<SshLogin> AddKnownHostsAsync(SshLogin login, SshSettings settings, OpenSshConfig config, CancellationToken cancel)
     {
-        login = login with { HasRemoteCommand = config["remotecommand"] is not null, IsShared = config["controlpath"] is not null };
+        login = login with
+        {
+            HasRemoteCommand = config["remotecommand"] is not null,
+            IsShared = config["controlpath"] is not null,
+            HasJumpHost = (config["proxyjump"] ?? config["proxycommand"]) is not null,
+            AcceptsNewKey = !settings.HasTypedKnownHosts && config["stricthostkeychecking"] is "accept-new" or "false",
+        };
         if (!settings.IsStrict)
         {
             return login;

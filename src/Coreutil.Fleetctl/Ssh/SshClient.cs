@@ -13,6 +13,12 @@ namespace Coreutil.Fleetctl.Ssh;
 /// <summary>ssh cannot be started or cannot connect. The message is one line.</summary>
 internal sealed class SshException(string message, Exception? inner = null) : Exception(message, inner)
 {
+    /// <summary>The stderr of ssh.</summary>
+    public string Said { private get; init; } = "";
+
+    /// <summary>The host or its jump host has refused the connection, as <c>ufw limit</c> does.</summary>
+    public bool IsRefused => Said.Contains("Connection refused", StringComparison.Ordinal) || FindIn(InnerException)?.IsRefused == true;
+
     /// <summary>Returns the failure of ssh among the causes of an exception, or null.</summary>
     public static SshException? FindIn(Exception? failure) =>
         failure is null ? null : failure as SshException ?? FindIn(failure.InnerException);
@@ -60,7 +66,7 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     public async Task<int> RunAsync(string host, int? port, bool isForwardingAgent, string command, CancellationToken cancel)
     {
         // The command itself cannot be the trial, because its exit code does not tell whether it has run.
-        var (login, fallback) = await Logins.ForMachineAsync(Settings, host, port, cancel);
+        var (login, fallback) = await Logins.ForMachineAsync(Settings, Choices, host, port, cancel);
         if (fallback is not null && await TryLoginAsync(login, cancel) is { } reason)
         {
             await context.Error.WriteLineAsync(SshSettings.DescribeFallback(reason, fallback));
@@ -112,6 +118,14 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
         }
 
         return port;
+    }
+
+    /// <summary>Lets a shared login take no further connections, while its present ones go on. Returns false if there is none.</summary>
+    public async Task<bool> RetireSharedLoginAsync(CancellationToken cancel)
+    {
+        using var request = Start(Settings.RequestToSharedLogin("stop"), isPiped: true);
+        await request.WaitForExitAsync(cancel);
+        return request.ExitCode == 0;
     }
 
     public void Dispose()

@@ -21,6 +21,12 @@ internal sealed record SshLogin(string User, string Host, int Port)
     /// <summary>The configuration lets connections share one login, which keeps the groups that the user had at its beginning.</summary>
     public bool IsShared { get; init; }
 
+    /// <summary>The configuration trusts the first key of a host without a question.</summary>
+    public bool AcceptsNewKey { get; init; }
+
+    /// <summary>The connection passes another host, which sees the logins for all hosts behind it.</summary>
+    public bool HasJumpHost { get; init; }
+
     /// <summary>Returns the login as <c>--tunnel</c> takes it.</summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{User}@{(Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)}:{Port}");

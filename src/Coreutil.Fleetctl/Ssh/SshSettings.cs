@@ -10,6 +10,9 @@ internal sealed record SshSettings
     public const int DefaultPort = 22;
     public const string DefaultUser = "core";
 
+    /// <summary>Upstream fleetctl records a host by its plain name alone.</summary>
+    private static readonly string[] _plainNames = ["HashKnownHosts=no", "CheckHostIP=no"];
+
     /// <summary>The user that was typed for all hosts, or null.</summary>
     public string? Username { get; init; }
 
@@ -30,9 +33,6 @@ internal sealed record SshSettings
 
     /// <summary>False if nobody can type a password, because stdin is no terminal.</summary>
     public bool CanAskPassword { get; init; }
-
-    /// <summary>False if a connection must not use a login that another one has begun.</summary>
-    public bool MayShareLogin { get; init; } = true;
 
     /// <summary>The login on the host of the tunnel. Until <see cref="LoginChoice"/> has set it, it has only what was typed.</summary>
     public SshLogin Bastion
@@ -98,6 +98,9 @@ internal sealed record SshSettings
     public ImmutableArray<string> CommandOnBastion(string command) =>
         ToBastion(["-T", "-o", "ControlMaster=no", "-o", "ServerAliveInterval=5"]).Add(command);
 
+    /// <summary>Returns the ssh arguments for a request to the master of the bastion's shared login.</summary>
+    public ImmutableArray<string> RequestToSharedLogin(string request) => ToBastion(["-O", request]);
+
     /// <summary>Returns the ssh arguments for a stream from the bastion to a TCP address (<c>host:port</c>).</summary>
     public ImmutableArray<string> StreamThroughTunnel(string target) => ToBastion(["-W", target]);
 
@@ -122,7 +125,6 @@ internal sealed record SshSettings
         .. Options(Bastion, isForwardingAgent: false),
         "-o", $"NumberOfPasswordPrompts={(CanAskPassword ? "1" : "0")}",
         .. HasAlternative ? (string[])["-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3"] : [],
-        .. MayShareLogin ? [] : (string[])["-o", "ControlPath=none"],
     ];
 
     private string[] Options(SshLogin login, bool isForwardingAgent) =>
@@ -138,7 +140,7 @@ internal sealed record SshSettings
     ];
 
     private string[] HostKeyOptions(SshLogin login) => IsStrict
-        ? [KnownHostsOption(login), "StrictHostKeyChecking=ask", "HashKnownHosts=no", "CheckHostIP=no"]
+        ? [KnownHostsOption(login), $"StrictHostKeyChecking={(login.AcceptsNewKey ? "accept-new" : "ask")}", .. _plainNames]
         : ["UserKnownHostsFile=/dev/null", "StrictHostKeyChecking=no", "LogLevel=ERROR"];
 
     /// <summary>ssh records a new key in the first file.</summary>

@@ -81,7 +81,8 @@ internal sealed class TunnelProcess : IDisposable
     public async Task<SshException> ReadFailureAsync(CancellationToken cancel)
     {
         await Waiting.AnyAsync(_context.Time, _lastWords, cancel, Task.WhenAll(_process.WaitForExitAsync(cancel), _relay));
-        return new(Explain(_settings, _target, HasEnded ? _process.ExitCode : null, Volatile.Read(ref _said)));
+        string said = Volatile.Read(ref _said);
+        return new(Explain(_settings, _target, HasEnded ? _process.ExitCode : null, said)) { Said = said };
     }
 
     public void Dispose()

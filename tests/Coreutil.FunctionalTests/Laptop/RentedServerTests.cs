@@ -22,6 +22,8 @@ public sealed class RentedServerTests
           [X-Fleet] Port=80 Check=/ Route=http://box.test >~ann/box/web.container
         """;
 
+    private const string WriteTwoBoxes = $"{WriteBox}\ncd ~ann/box; echo Instances=2 >>web.container; mv web.container web@.container";
+
     [Fact]
     public async Task One_server_behind_ufw_and_an_alias_grows_into_its_private_network()
     {
@@ -119,7 +121,7 @@ public sealed class RentedServerTests
         await using var site = await RentedSite.StartAsync(3);
         const string Prepare = "ufw allow 80,443,2380:2382,20000:29999/tcp; systemctl start docker";
         await Task.WhenAll(site.Servers.Select(server => server.ShellAsync(Prepare)));
-        await site.Laptop.ShellAsync($"{WriteBox}\necho Instances=2 >>~ann/box/web.container; mv ~ann/box/web{{,@}}.container");
+        await site.Laptop.ShellAsync(WriteTwoBoxes);
         await site.TypeAsync($"{Setup} web1,web2,web3 -- --ingress --private-ports --private-ports-allow 192.0.2.9");
         await site.TypeAsync("fleetctl --tunnel web1 deploy --wait 0s --app box box");
 
@@ -132,6 +134,32 @@ public sealed class RentedServerTests
 
         Assert.Equal(3, Regex.Count(await move, @"10\.0\.0\.\d\s+web\d\s+member\s+up"));
         await site.Servers[2].ShellAsync("coreutil setup check | grep 'open only to the cluster and to 192.0.2.9$'");
+    }
+
+    [Fact]
+    public async Task Setup_passes_a_jump_host_renews_a_shared_login_and_notices_a_rule_that_has_gone()
+    {
+        SkipUnlessLongRun();
+        await using var site = await RentedSite.StartAsync(3);
+        const string Prepare = "ufw allow 80,443,2380:2382/tcp; ufw allow 20000:29999/tcp; systemctl start docker";
+        await Task.WhenAll(site.Servers.Select(server => server.ShellAsync(Prepare)));
+        await site.Laptop.ShellAsync(WriteTwoBoxes);
+        await site.TypeAsync("""
+            printf '%s\n' 'Host web2 web3' 'ProxyJump web1' 'Host web2' 'ControlMaster auto' 'ControlPath ~/.ssh/%C' 'ControlPersist 9m' \
+              >>.ssh/config; ssh web2 true >/dev/null 2>&1
+            """);
+
+        const string All = $"{Setup} --network {RentedSite.PrivateNetwork} web1,web2,web3 -- --ingress";
+        Assert.Contains("shared login lacks the new group", await site.TypeAsync(All), StringComparison.Ordinal);
+        Assert.DoesNotContain("WARNING", await site.TypeAsync("fleetctl --tunnel web2 list-machines"), StringComparison.Ordinal);
+        await site.TypeAsync("ssh -O exit web2; sed -i /Control/d .ssh/config; fleetctl --tunnel web1 deploy --wait 0s --app box box");
+        Assert.Contains("in case 'ufw limit' has refused it", await site.TypeAsync(All), StringComparison.Ordinal);
+
+        await Task.WhenAll(site.Servers.Select(server => server.ShellAsync("ufw delete allow 20000:29999/tcp; systemctl restart fleet")));
+        await site.Servers[0].UntilAsync("coreutil setup check 2>&1 | grep 'cannot reach the instances'");
+        await site.TypeAsync(RentedSite.FindPrintedCommand(await site.TypeAsync(All, exitCode: 1)));
+        await site.TypeAsync(All);
+        Assert.Equal(["box\n", "box\n", "box\n"], await site.VisitAsync("box.test"));
     }
 
     private static void SkipUnlessLongRun() =>

@@ -40,7 +40,8 @@ internal sealed record PassedOptions(params string[] Words)
         var parsed = command.Parse(Words, new ParserConfiguration { EnablePosixBundling = false, ResponseFileTokenReplacer = null });
         if (parsed.UnmatchedTokens is [var unknown, ..])
         {
-            return DescribeUnknown(unknown.Split('=')[0], command);
+            string? ofSwitch = Array.Find(Words, word => word.StartsWith('-') && word.EndsWith($"={unknown}", StringComparison.Ordinal));
+            return ofSwitch is not null ? $"{ofSwitch}: give true or false" : DescribeUnknown(unknown.Split('=')[0], command);
         }
 
         if (parsed.Errors is [.., var last])

@@ -46,9 +46,36 @@ public sealed class LoginChoiceTests : IDisposable
         _configs["10.0.0.2"] = own;
         var settings = await Choice.CompleteAsync(new() { Tunnel = tunnel }, Cancel);
 
-        var (first, fallback) = await Choice.ForMachineAsync(settings, "10.0.0.2", port, Cancel);
+        var (first, fallback) = await Choice.ForMachineAsync(settings, [settings], "10.0.0.2", port, Cancel);
 
         Assert.Equal((login, other), ($"{first}", fallback?.ToString()));
+    }
+
+    [Fact]
+    public async Task A_machine_that_is_another_host_of_the_tunnel_has_that_login()
+    {
+        _configs["web2"] = "user ubuntu\nport 2202\nhostname 10.0.0.2";
+        var first = await Choice.CompleteAsync(new() { Tunnel = "web1" }, Cancel);
+        var second = await Choice.CompleteAsync(new() { Tunnel = "web2" }, Cancel);
+
+        var (login, _) = await Choice.ForMachineAsync(first, [first, second], "10.0.0.2", port: null, Cancel);
+
+        Assert.Equal("ubuntu@10.0.0.2:2202", $"{login}");
+    }
+
+    // A changed key is refused in each case.
+    [Theory]
+    [InlineData("ask", false, "ask")]
+    [InlineData("accept-new", false, "accept-new")]
+    [InlineData("false", false, "accept-new")]
+    [InlineData("false", true, "ask")]
+    public async Task The_configuration_may_accept_a_new_key(string configured, bool hasTypedFile, string passed)
+    {
+        _configs["web1"] += $"\nstricthostkeychecking {configured}";
+
+        var settings = await Choice.CompleteAsync(new() { Tunnel = "web1", HasTypedKnownHosts = hasTypedFile }, Cancel);
+
+        Assert.Contains($"StrictHostKeyChecking={passed}", settings.CommandOnBastion("true"));
     }
 
     [Fact]
@@ -57,7 +84,7 @@ public sealed class LoginChoiceTests : IDisposable
         (_configs["web1"], _configs["10.0.0.2"]) = ("identityfile ~/.ssh/web", "identityfile ~/.ssh/id_rsa");
         var settings = await Choice.CompleteAsync(new() { Tunnel = "web1" }, Cancel);
 
-        var (first, fallback) = await Choice.ForMachineAsync(settings, "10.0.0.2", port: null, Cancel);
+        var (first, fallback) = await Choice.ForMachineAsync(settings, [settings], "10.0.0.2", port: null, Cancel);
 
         Assert.Equal(["~/.ssh/web"], first.IdentityFiles);
         Assert.Empty(fallback!.IdentityFiles);

@@ -106,6 +106,42 @@ public sealed class SetupNetworkTests : IDisposable
     }
 
     [Theory]
+    [InlineData("2380", 1, 0)]
+    [InlineData("2382", 0, 1)]
+    [InlineData("20000;blocked=10.0.0.1 29999", 0, 1)]
+    [InlineData("20000;blocked=10.0.0.1 29999;unreachable=10.0.0.1:20500", 1, 0)]
+    public void A_closed_way_between_present_members_is_a_fault_if_it_does_harm(string blocked, int faults, int warnings)
+    {
+        string member = $"{Packages};{Listed};machine=2... 10.0.0.2 n2 member up registered";
+
+        var plan = _hosts.Plan($"{member};own=10.0.0.1;unit-port=20500", $"{member};own=10.0.0.2;blocked=10.0.0.1 {blocked}");
+
+        Assert.Equal((faults, warnings), (FaultsOf(plan).Length, WarningsOf(plan).Length));
+    }
+
+    [Fact]
+    public void A_host_that_denies_outgoing_connections_gets_its_rule_before_any_download()
+    {
+        string closed = $"{Packages};{Ufw};ufw=DEFAULT_OUTPUT_POLICY=\"DROP\";blocked=10.0.0.1 2380";
+
+        string[] lines = Finding.FormatCommands(_hosts.Plan("has=apt-get", closed).Examine())!.Split('\n');
+
+        Assert.Equal("    ssh core@n2 'sudo ufw allow out to 10.0.0.0/24 port 2380:2382,20000:29999 proto tcp' &&", lines[0]);
+        Assert.Contains("apt-get", lines[1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_wrong_network_gets_a_guess_and_no_rules()
+    {
+        _hosts.Network = "10.0.1.0/24";
+
+        var findings = _hosts.Plan($"{First};{Ufw}", $"{Packages};{Routes};blocked=203.0.113.1 2380;source=203.0.113.1 10.0.0.2").Examine();
+
+        Assert.EndsWith("correct --network, perhaps to 10.0.0.0/24", findings.Single(one => one.IsFault).Text, StringComparison.Ordinal);
+        Assert.Null(Finding.FormatCommands(findings));
+    }
+
+    [Theory]
     [InlineData("firewalld=http;firewalld=400-500/tcp", null)]
     [InlineData("firewalld=http;firewalld=443/udp", "--permanent --add-port=443/tcp")]
     public void The_zone_of_firewalld_must_admit_visitors(string opened, string? command)

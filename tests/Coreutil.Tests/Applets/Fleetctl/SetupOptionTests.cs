@@ -17,6 +17,7 @@ public sealed class SetupOptionTests : IDisposable
     [InlineData("--zzz=1", "no option --zzz: see")]
     [InlineData("--ingress n2", "n2 is no option of 'coreutil setup': hosts and")]
     [InlineData("--ingress --network 10.0.0.0/24", "go before --")]
+    [InlineData("--fence=maybe", "--fence=maybe: give true or false")]
     [InlineData("--acme-email", "--acme-email")]
     [InlineData("--ingress-ports 80", "HTTP_PORT,HTTPS_PORT")]
     [InlineData("--metadata ssd", "is no KEY=VALUE")]
@@ -74,6 +75,14 @@ public sealed class SetupOptionTests : IDisposable
     [InlineData("--metrics 0.0.0.0:9100", "*:9100", "node_exporter", "give --metrics another one")]
     public void A_taken_port_names_its_program(string options, string address, string program, string? fault) =>
         AssertFault(fault, options, $"""listener=LISTEN 0      511    {address}   *:*    users:(("{program}",pid=7,fd=5))""");
+
+    [Fact]
+    public void The_address_of_one_host_is_no_address_for_the_metrics_of_all()
+    {
+        _hosts.Options = "--metrics 10.0.0.1:9100";
+
+        Assert.StartsWith("n2: --metrics has the address of n1", Assert.Single(FaultsOf(_hosts.Plan("", ""))), StringComparison.Ordinal);
+    }
 
     [Fact]
     public void The_stored_ports_of_an_ingress_count() =>
