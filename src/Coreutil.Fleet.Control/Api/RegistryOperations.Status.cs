@@ -86,8 +86,13 @@ public sealed partial class RegistryOperations
         }
 
         var known = _statuses.GetOrCreateValue(snapshot);
-        var status = known.Count < MostStatuses ? known.GetOrAdd(id, FindStatus, snapshot) : FindStatus(id, snapshot);
+        return known.Count < MostStatuses ? known.GetOrAdd(id, FindFullStatus, snapshot) : FindFullStatus(id, snapshot);
+    }
 
+    /// <summary>Adds the requests for which a step waits.</summary>
+    private static OperationStatus FindFullStatus(string id, RegistrySnapshot snapshot)
+    {
+        var status = FindStatus(id, snapshot);
         if (status.Waiting is null || DrainRules.FindDraining(snapshot) is not [_, ..] units)
         {
             return status;

@@ -87,7 +87,7 @@ public sealed class RegistrySecrets(
             FleetApiException.ThrowIfRefused(WhyNeeded(name, snapshot), ErrorCode.SecretInUse);
             var needs = snapshot.Secrets.ContainsKey(name) ? Claims.OfSecrets([name], isRemoval: true) : Reservation.None;
             string? host = CertificateRules.FindFailedHost(name, snapshot);
-            return new(new($"the removal of the secret {name}", needs), limit => RegistryCall.RunAsync(
+            return new(new($"the removal of the secret {name}", needs) { HaltsGuests = true }, limit => RegistryCall.RunAsync(
                 host is null ? registry.RemoveSecretAsync(name, limit) : registry.RemoveCertificateRecordAsync(host, limit)));
         }
     }

@@ -78,7 +78,19 @@ internal static class RollbackCommand
                 await context.Error.WriteLineAsync($"Deployment {deployment.Number} began without --surge, and is restored without it.");
             }
 
-            return await AbortAsync(api, context, deployment, request.IsDryRun, cancel);
+            try
+            {
+                return await AbortAsync(api, context, deployment, request.IsDryRun, cancel);
+            }
+            catch (FleetApiException late) when (late.Code == ErrorCode.AlreadyDone)
+            {
+                // It has ended since the read, and so gets the rollback of a finished deployment.
+                deployment = await FindAsync(api, $"{deployment.Number}", request.App, cancel);
+                if (!deployment.Progress.IsOver)
+                {
+                    throw;
+                }
+            }
         }
 
         if (onlyAborts && word is null)

@@ -9,8 +9,8 @@ namespace Coreutil.Fleet.Deployments.Planning;
 
 /// <summary>
 /// Keeps the run of a job through an adoption. fleetctl gives the names in a file the application's prefix unless they are adopted, so
-/// the stored file can change although the user's has not. The record then gets both hashes, because a machine may have either file
-/// during the deployment and after its failure.
+/// the stored file can change although the user's has not. So can a file that <c>start</c> has stored with its <c>Instances=</c>, which a
+/// deployment drops. The record then gets both hashes, because a machine may have either file during the deployment and after its failure.
 /// </summary>
 internal static class AdoptedRuns
 {
@@ -30,13 +30,14 @@ internal static class AdoptedRuns
     /// <summary>Returns the job's record for both files. Null if it has not run, needs no other record, or has really changed.</summary>
     public static RunRecord? Extend(Job job, StoredUnit file, string? app)
     {
-        if (app is null || job.OnlyRun is null)
+        if (job.OnlyRun is null || (app is null && !HasCount(job)))
         {
             return null;
         }
 
         string? hash = job.With(file).Application.OnceHash;
-        if (hash == job.Application.OnceHash || !WithoutPrefix(job.Unit, $"{app}-").SequenceEqual(WithoutPrefix(file, $"{app}-")))
+        string prefix = app is null ? "" : $"{app}-";
+        if (hash == job.Application.OnceHash || !AsWritten(job.Unit, prefix).SequenceEqual(AsWritten(file, prefix)))
         {
             return null;
         }
@@ -44,12 +45,21 @@ internal static class AdoptedRuns
         return job.Runs with { Hash = job.Application.OnceHash, Alias = hash };
     }
 
-    public static string Describe(Job job) =>
-        $"{job.Name} does not run again, because only the application's prefix has changed in the names that it uses. "
-        + $"If these stand for other data, run {Hint.Of("restart", job.Name)}.";
+    public static string Describe(Job job)
+    {
+        string count = HasCount(job) ? "Instances= has gone from its file, and at most " : "";
+        return $"{job.Name} does not run again, because only {count}the application's prefix has changed in the names that it uses. "
+            + $"If these stand for other data, run {Hint.Of("restart", job.Name)}.";
+    }
 
-    private static IEnumerable<UnitOption> WithoutPrefix(StoredUnit file, string prefix) =>
-        SecretPins.Remove(new(UnitText.Read(file.Text))).Options.Select(option => option with { Value = WithoutPrefix(option, prefix) });
+    private static bool HasCount(Job job) => UnitText.Read(job.Unit.Text).Any(IsCount);
+
+    private static bool IsCount(UnitOption option) => option is { Section: XFleetRequirements.Section, Name: "Instances" };
+
+    private static IEnumerable<UnitOption> AsWritten(StoredUnit file, string prefix) =>
+        from option in SecretPins.Remove(new(UnitText.Read(file.Text))).Options
+        where !IsCount(option)
+        select option with { Value = WithoutPrefix(option, prefix) };
 
     private static string WithoutPrefix(UnitOption option, string prefix)
     {

@@ -178,6 +178,15 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
+    public void The_removal_of_a_secret_waits_for_no_preview()
+    {
+        string web = Text("v9", "Credential=key", "[Unit]\nAfter=db.service\n");
+        _fleet.Hold($"{_fleet.Deploy("pr", ("db", Text("db")), ("web", web))} --expire 2h");
+
+        _fleet.Type("secret rm key").Says("its deployment is halted");
+    }
+
+    [Fact]
     public void The_repeated_deployment_of_a_shared_secret_waits_for_no_preview()
     {
         StartProduction();

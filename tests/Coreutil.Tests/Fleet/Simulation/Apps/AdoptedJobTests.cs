@@ -34,6 +34,19 @@ public sealed class AdoptedJobTests : IDisposable
         Assert.Equal(2, _fleet.RunsOf("job").Length);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("--app a --adopt")]
+    public void A_started_instance_does_not_run_again_when_a_deployment_drops_the_count_from_its_file(string options)
+    {
+        string folder = _fleet.Folder(("job@", Text("fill", "Once=true\nInstances=1")));
+        _fleet.Type($"start {folder}/job@1.service");
+
+        _fleet.Type($"deploy {options} {folder}").Says("job@1.service does not run again");
+
+        Assert.Single(_fleet.RunsOf("job@1"));
+    }
+
     [Fact]
     public void A_container_that_is_adopted_together_with_its_database_does_not_run_again()
     {
