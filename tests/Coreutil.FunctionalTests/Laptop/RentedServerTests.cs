@@ -22,8 +22,6 @@ public sealed class RentedServerTests
           [X-Fleet] Port=80 Check=/ Route=http://box.test >~ann/box/web.container
         """;
 
-    private const string WriteTwoBoxes = $"{WriteBox}\ncd ~ann/box; echo Instances=2 >>web.container; mv web.container web@.container";
-
     [Fact]
     public async Task One_server_behind_ufw_and_an_alias_grows_into_its_private_network()
     {
@@ -121,7 +119,7 @@ public sealed class RentedServerTests
         await using var site = await RentedSite.StartAsync(3);
         const string Prepare = "ufw allow 80,443,2380:2382,20000:29999/tcp; systemctl start docker";
         await Task.WhenAll(site.Servers.Select(server => server.ShellAsync(Prepare)));
-        await site.Laptop.ShellAsync(WriteTwoBoxes);
+        await site.Laptop.ShellAsync($"{WriteBox}\necho Instances=2 >>~ann/box/web.container; mv ~ann/box/web{{,@}}.container");
         await site.TypeAsync($"{Setup} web1,web2,web3 -- --ingress --private-ports --private-ports-allow 192.0.2.9");
         await site.TypeAsync("fleetctl --tunnel web1 deploy --wait 0s --app box box");
 
@@ -141,9 +139,14 @@ public sealed class RentedServerTests
     {
         SkipUnlessLongRun();
         await using var site = await RentedSite.StartAsync(3);
-        const string Prepare = "ufw allow 80,443,2380:2382/tcp; ufw allow 20000:29999/tcp; systemctl start docker";
+        const string Prepare = "ufw allow 80,443,2380:2382/tcp; ufw allow 20000:29999/tcp; echo box >/srv/index.html";
         await Task.WhenAll(site.Servers.Select(server => server.ShellAsync(Prepare)));
-        await site.Laptop.ShellAsync(WriteTwoBoxes);
+
+        // The ports of a container would pass ufw.
+        await site.Laptop.ShellAsync("""
+            mkdir ~ann/box; printf '%s\n' [Service] 'ExecStart=/image/busybox httpd -f -p ${PORT} -h /srv' Restart=always \
+              [X-Fleet] Instances=2 Port=auto Check=/ Route=http://box.test >~ann/box/web@.service
+            """);
         await site.TypeAsync("""
             printf '%s\n' 'Host web2 web3' 'ProxyJump web1' 'Host web2' 'ControlMaster auto' 'ControlPath ~/.ssh/%C' 'ControlPersist 9m' \
               >>.ssh/config; ssh web2 true >/dev/null 2>&1
@@ -155,7 +158,8 @@ public sealed class RentedServerTests
         await site.TypeAsync("ssh -O exit web2; sed -i /Control/d .ssh/config; fleetctl --tunnel web1 deploy --wait 0s --app box box");
         Assert.Contains("in case 'ufw limit' has refused it", await site.TypeAsync(All), StringComparison.Ordinal);
 
-        await Task.WhenAll(site.Servers.Select(server => server.ShellAsync("ufw delete allow 20000:29999/tcp; systemctl restart fleet")));
+        await Task.WhenAll(site.Servers.Select(server => server.ShellAsync("ufw delete allow 20000:29999/tcp")));
+        await site.Laptop.ShellAsync("for visit in 1 2 3 4; do curl -s -m 8 -H Host:box.test 203.0.113.1 & done; wait");
         await site.Servers[0].UntilAsync("coreutil setup check 2>&1 | grep 'cannot reach the instances'");
         await site.TypeAsync(RentedSite.FindPrintedCommand(await site.TypeAsync(All, exitCode: 1)));
         await site.TypeAsync(All);

@@ -46,7 +46,8 @@ public sealed class SsmTests : SecretStoreBench
             (Variables["AWS_ACCESS_KEY_ID"], Variables["AWS_SECRET_ACCESS_KEY"]) = (made[0], made[1]);
             Prepare("/app /apple /missing");
             string[] lines = await RenderAsync(Ssm);
-            Assert.Equal(["/apple=a,b", "/app/db/password=café", .. Enumerable.Range(0, 25).Select(one => $"/app/many/{one:00}=v")], lines);
+            var many = Enumerable.Range(0, 25).Select(one => $"/app/many/{one:00}=v");
+            Assert.Equal(["/apple=a,b", "/app/db/password=café", .. many], lines);
 
             Variables["AWS_SECRET_ACCESS_KEY"] = "wrong";
             Prepare("/app /apple /missing");
