@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Proxy;
@@ -46,6 +48,31 @@ public sealed class WorkerGrpcTests : Etcdctl3Bench
         Assert.Equal(RpcCode.Unavailable, (await RefusalOfAsync(client.PutAsync("b"))).Code);
         await StartMemberAsync(_rules);
         Assert.Equal(1, (await client.GetAsync("b"))!.Version);
+    }
+
+    [Fact]
+    public async Task A_call_that_has_begun_goes_to_no_other_member()
+    {
+        await using var proxy = await StartWorkerAsync(_rules);
+        using var first = new TcpListener(IPAddress.Loopback, 0);
+        using var second = new TcpListener(IPAddress.Loopback, 0);
+        TcpListener[] members = [first, second];
+        Array.ForEach(members, member => member.Start());
+        proxy.ForwardTo([.. members.Select(member => $"https://{member.LocalEndpoint}")]);
+        Task<TcpClient>[] calls = [.. members.Select(member => member.AcceptTcpClientAsync())];
+        using var client = ClientOf(_worker);
+        var opening = client.WatchAsync(new() { Key = V3Client.Bytes("a") });
+        using var incoming = await await Task.WhenAny(calls).Soon();
+        using var outgoing = new TcpClient(_peerUrl.Host, _peerUrl.Port);
+        _ = incoming.GetStream().CopyToAsync(outgoing.GetStream(), Cancel);
+        _ = outgoing.GetStream().CopyToAsync(incoming.GetStream(), Cancel);
+        using var watch = await opening;
+        await watch.ReadAsync();
+
+        incoming.Close();
+
+        Assert.Equal(RpcCode.Unavailable, (await RefusalOfAsync(watch.ReadAsync())).Code);
+        Assert.Equal(1, calls.Count(call => call.IsCompleted));
     }
 
     [Fact]

@@ -82,6 +82,12 @@ internal sealed class CommandCheck
             _done.RemoveWhere(run => (step.Before.Find(run.Unit) is null) != (step.After.Find(run.Unit) is null));
         }
 
+        // The other user may have created the removed instance again within the same step.
+        if (order.Verb == "scale")
+        {
+            _done.RemoveWhere(run => step.Output.Has($"Destroyed {run.Unit}\n"));
+        }
+
         if (order.Verb is "start" or "restart")
         {
             _startedByHand.UnionWith(order.Units);

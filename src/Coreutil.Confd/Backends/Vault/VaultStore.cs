@@ -59,6 +59,12 @@ internal sealed class VaultStore(VaultClient client, SecretMask mask, Action<str
             }
         }
 
+        // The JSON of a whole secret may have values that are too short to be recognised alone.
+        foreach (var (key, value) in pairs)
+        {
+            mask.Set(key, value);
+        }
+
         foreach (string key in walk.UnlistedSecrets)
         {
             warn($"vault: the token may not list {key}/, so confd reads only that secret, and none below it");

@@ -183,6 +183,8 @@ public sealed class VaultTests(RealVault vault) : SecretStoreBench, IClassFixtur
     [InlineData("{{getv (getv `/one/quoted/word`)}}", "")]
     [InlineData("{{getv `/one/quoted/odd`}} {{getv `/one/quoted/more`}}", "check_cmd = 'cat {{.src}}; false'")]
     [InlineData("{{range getv `/one/quoted`}}{{end}}", "")]
+    [InlineData("{{atoi (getv `/one/quoted`)}}", "")]
+    [InlineData("{{atoi (print `x` (getv `/one/quoted/odd`))}}", "")]
     [InlineData("{{getv `/one/quoted`}} {{getv `/one/quoted/key`}}", "check_cmd = 'tr -d 7 <{{.src}}; false'")]
     public async Task No_error_quotes_a_secret(string template, string lines)
     {
