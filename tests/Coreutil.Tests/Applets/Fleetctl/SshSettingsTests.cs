@@ -33,7 +33,10 @@ public sealed class SshSettingsTests
     {
         var login = new SshLogin("admin", "web1", 2222)
         {
-            OtherKnownHosts = ["/a b/known"], PrefersEcdsa = false, IdentityFiles = ["~/.ssh/web"], HasRemoteCommand = true,
+            OtherKnownHosts = ["/a b/known"],
+            PrefersEcdsa = false,
+            IdentityFiles = ["~/.ssh/web"],
+            HasRemoteCommand = true,
         };
 
         string words = string.Join(' ', _settings.CommandOn(login, isForwardingAgent: false, isTerminal: false, "true"));
