@@ -35,7 +35,7 @@ public sealed class HelpTests
     }
 
     [Theory]
-    [InlineData("confd", "--interval VALUE .*default: 600", "--role-id")]
+    [InlineData("confd", "--interval VALUE .*default: 600", "--table")]
     [InlineData("fleetd", "--agent-ttl VALUE .*silent machine.*default: 30s", "--enable-grpc")]
     [InlineData("etcd", "--election-timeout VALUE .*default: 1000", "--vv")]
     public async Task The_help_has_defaults_and_omits_options_without_effect(string applet, string pattern, string omitted)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Backends.Ssm;
 using Coreutil.Confd.Backends.Vault;
 using Coreutil.Confd.Logging;

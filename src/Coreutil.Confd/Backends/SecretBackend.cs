@@ -1,15 +1,8 @@
 using System.Runtime.CompilerServices;
-using Coreutil.Confd.Settings;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Core.Go;
 
 namespace Coreutil.Confd.Backends;
-
-/// <summary>A store of secrets that reports no changes.</summary>
-internal interface ISecretStore : IDisposable
-{
-    /// <summary>Returns the pairs at and below the keys. It throws a <see cref="ConfdException"/> unless it has read all of them.</summary>
-    Task<Dictionary<string, string>> ReadAsync(KeyRequest request, CancellationToken cancel);
-}
 
 /// <summary>Keeps the secrets of a store out of all messages, and replaces its watch by reads at the interval.</summary>
 /// <param name="mask">The store adds its secrets to it.</param>
@@ -26,7 +19,7 @@ internal sealed class SecretBackend(ISecretStore store, SecretMask mask, TimeSpa
         await _turn.WaitAsync(cancel);
         try
         {
-            var pairs = await store.ReadAsync(request, cancel);
+            var pairs = await store.ReadAsync(request.Keys, request.Pass, cancel);
             return [.. pairs.Select(pair => KeyValuePair.Create(GoText.FromUtf16(pair.Key), GoText.FromUtf16(pair.Value)))];
         }
         finally

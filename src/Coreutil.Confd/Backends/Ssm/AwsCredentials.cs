@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 
 namespace Coreutil.Confd.Backends.Ssm;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Coreutil.Confd.Backends.Remote;
 
 namespace Coreutil.Confd.Backends.Ssm;
 

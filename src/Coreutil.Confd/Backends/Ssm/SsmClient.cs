@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
+using Coreutil.Confd.Backends.Remote;
 
 namespace Coreutil.Confd.Backends.Ssm;
 

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 
 namespace Coreutil.Confd.Backends.Ssm;
@@ -6,10 +8,10 @@ namespace Coreutil.Confd.Backends.Ssm;
 /// <summary>Reads SSM's Parameter Store as confd 0.16 does: the parameters below a key, or else the one that has its name.</summary>
 internal sealed class SsmStore(SsmClient client, SecretMask mask, Action<string> warn) : ISecretStore
 {
-    public async Task<Dictionary<string, string>> ReadAsync(KeyRequest request, CancellationToken cancel)
+    public async Task<Dictionary<string, string>> ReadAsync(ImmutableArray<string> keys, object? pass, CancellationToken cancel)
     {
         var pairs = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (string key in request.Keys)
+        foreach (string key in keys)
         {
             foreach (var parameter in await ReadKeyAsync(key, cancel))
             {

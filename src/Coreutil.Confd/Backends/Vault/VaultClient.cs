@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 
 namespace Coreutil.Confd.Backends.Vault;

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
 

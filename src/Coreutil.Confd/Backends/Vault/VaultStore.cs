@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
 
@@ -7,14 +9,14 @@ namespace Coreutil.Confd.Backends.Vault;
 /// <summary>Turns the secrets of Vault into keys, with the layout of confd 0.16.</summary>
 internal sealed class VaultStore(VaultClient client, SecretMask mask, Action<string> warn) : ISecretStore
 {
-    public async Task<Dictionary<string, string>> ReadAsync(KeyRequest request, CancellationToken cancel)
+    public async Task<Dictionary<string, string>> ReadAsync(ImmutableArray<string> keys, object? pass, CancellationToken cancel)
     {
         for (bool isFirst = true; ; isFirst = false)
         {
             try
             {
-                await client.EnsureTokenAsync(request.Pass, cancel);
-                return await ReadAllAsync(request, cancel);
+                await client.EnsureTokenAsync(pass, cancel);
+                return await ReadAllAsync(keys, cancel);
             }
             catch (VaultRefusedException refused)
             {
@@ -40,10 +42,10 @@ internal sealed class VaultStore(VaultClient client, SecretMask mask, Action<str
 
     public void Dispose() => client.Dispose();
 
-    private async Task<Dictionary<string, string>> ReadAllAsync(KeyRequest request, CancellationToken cancel)
+    private async Task<Dictionary<string, string>> ReadAllAsync(ImmutableArray<string> keys, CancellationToken cancel)
     {
         var walk = new VaultWalk(client, cancel);
-        foreach (string key in request.Keys)
+        foreach (string key in keys)
         {
             await walk.AddAsync(GoPath.Join("/", key));
         }

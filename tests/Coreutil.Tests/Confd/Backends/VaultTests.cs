@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Coreutil.Confd.Backends;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Backends.Vault;
 using Coreutil.Confd.Settings;
 using Coreutil.Tests.Etcd.Client;

@@ -3,7 +3,7 @@ using Coreutil.Confd.Settings;
 using Coreutil.Core.Net;
 using Coreutil.Etcd.Client;
 
-namespace Coreutil.Confd.Backends;
+namespace Coreutil.Confd.Backends.Remote;
 
 /// <summary>Sends a request to the nodes of a store until one gives a usable answer. Later requests begin at that node.</summary>
 /// <param name="store">Begins the message of a failed connection.</param>

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Coreutil.Core.Go;
 
-namespace Coreutil.Confd.Backends;
+namespace Coreutil.Confd.Backends.Remote;
 
 /// <summary>Removes secrets from a message. Servers, template functions and commands all quote what they could not use.</summary>
 internal sealed class SecretMask

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Coreutil.Confd.Backends;
+namespace Coreutil.Confd.Backends.Remote;
 
 internal static class JsonNodes
 {

@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Coreutil.Confd.Backends;
+namespace Coreutil.Confd.Backends.Remote;
 
 /// <param name="Node">The address of the server, without its password.</param>
 internal sealed record HttpAnswer(string Node, HttpStatusCode Status, HttpResponseHeaders Headers, byte[] Body)
