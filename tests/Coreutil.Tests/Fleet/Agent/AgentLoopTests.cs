@@ -102,6 +102,9 @@ public sealed class AgentLoopTests : IAsyncDisposable
         _machine.Manager.Failures["Load a.service"] = "disk full";
         Start();
         await _machine.AssignAsync(("a.service", TargetState.Loaded));
+
+        // The clock must not move during the first pass, whose pause would otherwise begin between two steps.
+        await Eventually.IsTrueAsync(() => _machine.Log.Count("Failed task") == 1, () => "the first load has not failed");
         foreach (string cause in (string[])["disk full", "read-only file system", "disk full"])
         {
             _machine.Manager.Failures["Load a.service"] = cause;
