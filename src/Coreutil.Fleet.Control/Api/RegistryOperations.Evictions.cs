@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
@@ -58,8 +59,15 @@ public sealed partial class RegistryOperations
                 continue;
             }
 
-            await other.BeginEndAsync(preview, cancel, eviction);
-            RecordSideEffect($"destroy --app {preview.App}, because {eviction.Cause}");
+            try
+            {
+                await other.BeginEndAsync(preview, cancel, eviction);
+                RecordSideEffect($"destroy --app {preview.App}, because {eviction.Cause}");
+            }
+            catch (FleetApiException raced) when (raced.Code == ErrorCode.Busy)
+            {
+                // The preview has changed since the snapshot. The command waits for its end below, and its next request tries again.
+            }
         }
 
         var ending = snapshot.Previews.Values.Where(one => one is { IsRemoved: false, Eviction: { } eviction } && eviction.For == app);

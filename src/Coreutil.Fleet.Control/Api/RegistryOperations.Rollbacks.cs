@@ -21,6 +21,10 @@ public sealed partial class RegistryOperations
         var back = request with { App = undone.Plan.App, IsPruning = false };
         if (undone.Plan.Secret is { } secret)
         {
+            // This refusal comes before any wait for the other application. A command may keep its file, which only the plan can tell.
+            var scope = DeployScope.OfSecrets([secret.From], back.App, snapshot);
+            var services = scope.Files.Keys.Where(name => !snapshot.Jobs[name].RunsOnce);
+            ThrowIfRefused(new RollbackRules(undone, snapshot).WhyOutside(services));
             return await DeployAsync(back with { Secret = secret.From }, cancel);
         }
 

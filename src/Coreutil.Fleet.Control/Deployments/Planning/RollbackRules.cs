@@ -86,7 +86,7 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
         return next.RunsOnce && (next.Version, next.TargetState) != (present.Version, present.TargetState);
     }
 
-    private string? WhyOutside(IEnumerable<string> units)
+    public string? WhyOutside(IEnumerable<string> units)
     {
         var present = units.Select(snapshot.Jobs.GetValueOrDefault).OfType<Job>();
         if (undone.Plan.App is not { } app || present.FirstOrDefault(job => job.App != app) is not { } other)

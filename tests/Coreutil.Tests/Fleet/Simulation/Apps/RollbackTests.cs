@@ -155,7 +155,11 @@ public sealed class RollbackTests : IDisposable
         _fleet.Type($"deploy --app blog {_fleet.Folder(("web", Text("v", "Credential=pw")))}");
 
         _fleet.Expect(1, "rollback --app a").Says("blog-web.service, which is not in the application a");
+        _ = _fleet.Begin($"deploy --app blog --wait 1h --timeout 1h {_fleet.Folder(("web", Text("v2", "Credential=pw")))}");
+        _fleet.Pass(10);
+        Assert.DoesNotContain("Waiting", _fleet.Expect(1, "rollback --app a"), StringComparison.Ordinal);
 
+        _fleet.Type("rollback --abort --app blog");
         _fleet.Type("destroy blog-web");
         _fleet.Type("rollback --app a");
         Assert.Equal("leaked", _fleet.Find("a-web")!.Credentials["pw"]);
