@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Coreutil.FunctionalTests.Documents;
 
-/// <summary>A command of a page with its documented output. CONTRIBUTING.md describes the notation.</summary>
+/// <summary>A command of a page with its documented output. docs/internals/manual.md describes the notation.</summary>
 internal sealed partial record Step(int Line, string Section, string User, string Host, string Command, string Output)
 {
     private const string Gap = "…";

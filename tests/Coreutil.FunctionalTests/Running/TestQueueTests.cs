@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests.Running;
 
-/// <summary>The order in which functional tests start (CONTRIBUTING.md).</summary>
+/// <summary>The order in which functional tests start (docs/internals/testing.md).</summary>
 public sealed class TestQueueTests
 {
     private static readonly TestNeeds _usual = new(Pace.Usual);

@@ -3,7 +3,7 @@ using static Coreutil.FunctionalTests.Scripts.FakeRepository;
 
 namespace Coreutil.FunctionalTests.Scripts;
 
-/// <summary>The stages of <c>.ci/run</c> and of <c>./build.sh test-long</c> (CONTRIBUTING.md).</summary>
+/// <summary>The stages of <c>.ci/run</c> and of <c>./build.sh test-long</c> (docs/internals/testing.md).</summary>
 public sealed class StageTests : IDisposable
 {
     private readonly FakeRepository _repository = new();
