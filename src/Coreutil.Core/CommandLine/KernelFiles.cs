@@ -1,3 +1,5 @@
+using Coreutil.Core.Portable;
+
 namespace Coreutil.Core.CommandLine;
 
 /// <summary>
@@ -9,7 +11,7 @@ public static class KernelFiles
     /// <summary>Returns a sentence that names what is missing, or null.</summary>
     public static string? DescribeMissing()
     {
-        if (!OperatingSystem.IsLinux())
+        if (ClientBuild.IsOn)
         {
             return null;
         }
