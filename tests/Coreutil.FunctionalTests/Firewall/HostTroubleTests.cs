@@ -94,6 +94,8 @@ public sealed class HostTroubleTests
         await host.ShellAsync("coreutil setup check | grep 'critical  *firewall .*ufw allow in on docker0'");
         await AssertFinishedJobIsNotBlockedAsync(host);
         await host.ShellAsync(why.Split('\'')[1]);
+        string closed = await host.UntilAsync("coreutil setup check 2>&1 | grep 'ufw keeps visitors'");
+        await host.ShellAsync(closed.Split('\'')[1]);
         await host.UntilAsync("! coreutil setup check 2>&1 | grep ufw");
         Assert.Equal("served\n", await host.ShellAsync("docker exec app wget -q -O- db:5432"));
     }
