@@ -89,7 +89,12 @@ internal sealed class VaultWalk(VaultClient client, CancellationToken cancel)
         }
 
         bool isFolderOfAll = rest == "/data" && answer.Status == HttpStatusCode.NotFound;
-        return isFolderOfAll ? false : throw Failure("read", path, answer);
+        if (!isFolderOfAll)
+        {
+            throw Failure("read", path, answer);
+        }
+
+        return false;
     }
 
     /// <param name="listedAt">The path of the list, which version 2 of the engine keeps apart from the secrets.</param>

@@ -21,8 +21,14 @@ internal sealed class AbsentDataRule : IAdmissionRule
         }
 
         var notices = DataForecast.Of(ClusterState.Of(proposal.Before) with { Jobs = proposal.UnitsAfter });
-        foreach (var notice in notices.Where(notice => units.Contains(notice.Unit) || (jobs.Contains(notice.Unit) && !notice.IsWaiting)))
+        foreach (var notice in notices)
         {
+            bool isJobWithoutData = jobs.Contains(notice.Unit) && !notice.IsWaiting;
+            if (!units.Contains(notice.Unit) && !isJobWithoutData)
+            {
+                continue;
+            }
+
             // No command can choose a copy that does not exist yet, so the advice follows at the end of the deployment.
             var weight = notice.IsWaiting && units[notice.Unit].Any(job => NamesNewData(job, outcome)) ? Weight.Always : Weight.Warning;
             yield return new(notice.Unit, $"{notice.Unit} {notice.Cause}", notice.Unit) { Weight = weight };

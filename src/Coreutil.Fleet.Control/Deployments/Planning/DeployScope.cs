@@ -50,10 +50,19 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
 
         // If the permanent units have their values already, a repeated command still waits for no preview.
         bool isShared = snapshot.Jobs.Values.Any(job => !snapshot.IsOfPreview(job) && UsesAny(job));
-        var isLater = lacking.ToLookup(job => snapshot.IsOfPreview(job) && (concernsPermanent || (isShared && IsDeploying(job.App))));
+        var isLater = lacking.ToLookup(FollowsLater);
         return OfUnits([.. isLater[false]]) with { LaterPreviews = [.. isLater[true].Select(job => job.App).OfType<string>().Distinct()] };
 
-        bool IsDeploying(string? preview) => snapshot.OpenDeployments.Any(deployment => deployment.Plan.App == preview);
+        bool FollowsLater(Job job)
+        {
+            if (!snapshot.IsOfPreview(job))
+            {
+                return false;
+            }
+
+            bool wouldHoldUp = isShared && snapshot.OpenDeployments.Any(deployment => deployment.Plan.App == job.App);
+            return concernsPermanent || wouldHoldUp;
+        }
 
         bool UsesAny(Job job) => secrets.Any(secret => job.Application.SecretNames.Contains(secret.Name));
 
