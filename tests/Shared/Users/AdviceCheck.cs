@@ -27,10 +27,34 @@ internal sealed partial class AdviceCheck(UserSession session, SeededRandom rand
         }
 
         var changes = Array.FindAll(advised, order => _changing.Contains(order.Verb) && order.Arguments.Length > 0);
-        if (changes.Length > 0 && await session.RunAsync(random.Of<Order>(changes)) is var step && IsRefused(step))
+        if (changes.Length == 0)
         {
-            session.Fail($"advice: '{step.Order}' is refused");
+            return;
         }
+
+        var chosen = random.Of<Order>(changes);
+        if (await AbortsFinishedDeploymentAsync(chosen))
+        {
+            return;
+        }
+
+        if (IsRefused(await session.RunAsync(chosen)))
+        {
+            session.Fail($"advice: '{chosen}' is refused");
+        }
+    }
+
+    /// <summary>A deployment goes on after Ctrl-C, so its user looks at the history before an abort, as the advice says.</summary>
+    private async Task<bool> AbortsFinishedDeploymentAsync(Order order)
+    {
+        if (!order.Arguments.Has("--abort"))
+        {
+            return false;
+        }
+
+        string number = order.Arguments.Split(' ')[^1];
+        var (_, history) = await session.TypeAsync(new("history", "--no-legend --fields=number,state"));
+        return history.Split('\n').Any(row => row.Split('\t', StringSplitOptions.RemoveEmptyEntries).SequenceEqual([number, "done"]));
     }
 
     /// <summary>A command that has begun may still fail, as the restart of a broken job does.</summary>
