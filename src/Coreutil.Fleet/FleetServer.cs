@@ -12,6 +12,7 @@ using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Engine;
+using Coreutil.Fleet.Engine.Previews;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Ingress.Certificates;

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;

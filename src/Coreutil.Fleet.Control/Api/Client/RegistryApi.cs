@@ -3,6 +3,7 @@ using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Alerts;
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Alerts;
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Microsoft.AspNetCore.Http;

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;

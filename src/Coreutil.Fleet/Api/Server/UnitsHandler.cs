@@ -1,4 +1,5 @@
 using System.Net.Http.Headers;
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;

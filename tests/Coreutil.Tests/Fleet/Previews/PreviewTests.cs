@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Engine.Previews;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Recovery;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;

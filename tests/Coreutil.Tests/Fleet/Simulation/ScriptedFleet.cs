@@ -1,6 +1,7 @@
 using System.CommandLine.Invocation;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;

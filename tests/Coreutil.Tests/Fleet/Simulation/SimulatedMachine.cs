@@ -4,6 +4,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Engine.Previews;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Secrets;

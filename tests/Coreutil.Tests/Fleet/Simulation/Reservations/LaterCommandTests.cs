@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;

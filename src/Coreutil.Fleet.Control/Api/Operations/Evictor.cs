@@ -6,15 +6,15 @@ using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Api.Operations;
 
-// Ends the previews that would fail or hold up a permanent application or a drain.
-public sealed partial class RegistryOperations
+/// <summary>Ends the previews that would fail or hold up a permanent application or a drain.</summary>
+internal sealed class Evictor(OperationContext context)
 {
-    private static string DescribePlanned(Evicted one) => $"the preview {one.Preview.App} would end, because {one.Eviction.Cause}";
+    public static string DescribePlanned(Evicted one) => $"the preview {one.Preview.App} would end, because {one.Eviction.Cause}";
 
     /// <summary>Files without an application end no preview, because their user may only have forgotten its name.</summary>
-    private Evicted[] FindInWayOfDeployment(DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner)
+    public Evicted[] FindInWayOfDeployment(DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner)
     {
         if (request is not { App: not null, Secret: null } || planner.Intent.IsOfPreview)
         {
@@ -27,7 +27,7 @@ public sealed partial class RegistryOperations
         {
             var trial = new DeploymentPlanner(request, given, secrets: [], snapshot);
             var proposal = trial.Scope.Proposal;
-            trial.Plan(JudgeWithAdvice(proposal), time.GetUtcNow(), by: null);
+            trial.Plan(UnitAdmission.JudgeWithAdvice(proposal), context.Time.GetUtcNow(), by: null);
             var placed = Forecast.Settle(ClusterState.Of(snapshot) with { Jobs = proposal.UnitsAfter });
             return [.. placed.Jobs.Values.Where(job => job.App == request.App && LacksMachine(job)).Select(job => job.Name)];
         }
@@ -35,34 +35,37 @@ public sealed partial class RegistryOperations
         static bool LacksMachine(Job job) => job.NeedsMachine && !UnitName.IsTemplate(job.Name);
     }
 
-    private static Evicted[] FindInWayOfDrain(string[] machineIds, StopLimits limits, RegistrySnapshot snapshot)
+    public static Evicted[] FindInWayOfDrain(string[] machineIds, StopLimits limits, RegistrySnapshot snapshot)
     {
         return new PreviewEvictions(app: null, snapshot, FindStaying).Find(newUnits: []);
 
-        string[] FindStaying(RegistrySnapshot trial) =>
-            [.. PlanDrain(ClusterState.Of(trial), machineIds, most: 0, limits).Stays.Where(one => !one.IsMeant).Select(one => one.Unit)];
+        string[] FindStaying(RegistrySnapshot trial)
+        {
+            var stays = MoveReports.OfDrain(ClusterState.Of(trial), machineIds, most: 0, limits).Stays;
+            return [.. stays.Where(stay => !stay.IsMeant).Select(stay => stay.Unit)];
+        }
     }
 
     /// <summary>The command waits until the previews are removed, so that its units find none of their files.</summary>
     /// <param name="app">Null for a drain.</param>
     /// <exception cref="FleetApiException">The command must wait.</exception>
-    private async Task EvictAsync(Evicted[] evicted, string? app, RegistrySnapshot snapshot, CancellationToken cancel)
+    public async Task EvictAsync(Evicted[] evicted, string? app, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         // The command has its own ticket at this time, so the end needs another one.
-        var other = new RegistryOperations(registry, read, time) { Requester = new(Requester.Name) };
+        var other = context with { Requester = new(context.Requester.Name) };
         foreach (var (preview, eviction) in evicted.Where(one => one.Preview.IsActive))
         {
             await other.Queue.CancelAsync(new(new(preview.App), "command that needs the place of this preview"), cancel);
-            if ((await read(cancel)).OpenDeployments.FirstOrDefault(one => one.Plan.App == preview.App) is { } running)
+            if ((await context.ReadAsync(cancel)).OpenDeployments.FirstOrDefault(one => one.Plan.App == preview.App) is { } running)
             {
-                await GuestDeployments.HaltAsync(running, $"its preview ends, because {eviction.Cause}", registry, cancel);
+                await GuestDeployments.HaltAsync(running, $"its preview ends, because {eviction.Cause}", context.Registry, cancel);
                 continue;
             }
 
             try
             {
-                await other.BeginEndAsync(preview, cancel, eviction);
-                RecordSideEffect($"destroy --app {preview.App}, because {eviction.Cause}");
+                await new PreviewRecords(other).BeginEndAsync(preview, cancel, eviction);
+                context.RecordSideEffect($"destroy --app {preview.App}, because {eviction.Cause}");
             }
             catch (FleetApiException raced) when (raced.Code == ErrorCode.Busy)
             {
@@ -75,7 +78,7 @@ public sealed partial class RegistryOperations
         {
             var reasons = all.DistinctBy(one => one.Preview.Id)
                 .Select(one => $"The preview {one.Preview.App} ends, because {one.Eviction.Cause}.");
-            throw Busy(EndOf(first.Preview) with { Reason = string.Join(' ', reasons) });
+            throw Busy(PreviewRecords.EndOf(first.Preview) with { Reason = string.Join(' ', reasons) });
         }
     }
 }

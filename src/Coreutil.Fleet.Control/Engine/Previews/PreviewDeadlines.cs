@@ -5,7 +5,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Engine.Previews;
 
 /// <summary>
 /// Gives the end of a preview a second witness, because neither a record nor a date is enough to delete data. Not thread-safe.

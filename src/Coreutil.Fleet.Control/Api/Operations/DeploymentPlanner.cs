@@ -9,7 +9,7 @@ using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Fleet.Api.FleetApiException;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Api.Operations;
 
 /// <summary>Turns a request into a deployment, on one snapshot. It writes nothing, and throws each refusal.</summary>
 internal sealed class DeploymentPlanner
@@ -63,7 +63,7 @@ internal sealed class DeploymentPlanner
     /// <param name="verdict">What the rules say of the files, or of the values of the secrets.</param>
     public Deployment Plan(Verdict verdict, DateTimeOffset now, string? by)
     {
-        string[]? warnings = RegistryOperations.Enforce(Secrets.Length == 0 ? verdict : verdict.And(AdmissionRules.Judge(Scope.Proposal)));
+        string[]? warnings = UnitAdmission.Enforce(Secrets.Length == 0 ? verdict : verdict.And(AdmissionRules.Judge(Scope.Proposal)));
         bool needsOperations = Secrets.Length > 1 || _request.App is not null || Scope.Removals.Length > 0;
         ThrowIfRefused(needsOperations && !OperationRules.HasOperations(Snapshot) ? OperationRules.TooOld : null, ErrorCode.TooOld);
         var overrides = FindOverrides();
@@ -172,7 +172,7 @@ internal sealed class DeploymentPlanner
         plan = plan with { Steps = steps, LongestTimeout = concerned.Max(job => job?.Requirements.DeployTimeout) };
         (plan, refusal) = SurgePlan.AddTo(plan, Snapshot, wanted, _request.IsSurge, overrides.Remarks);
         ThrowIfRefused(refusal);
-        RegistryOperations.AdmitExtras(plan.Surge ?? [], Scope);
+        ExtraInstances.AdmitForDeployment(plan.Surge ?? [], Scope);
         return plan;
     }
 }

@@ -3,11 +3,13 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Fleet.Api.FleetApiException;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Api.Operations;
 
-// Turns a rollback into a deployment of the old files or secrets, which is then judged like any other.
-public sealed partial class RegistryOperations
+/// <summary>Turns a rollback into a deployment of the old files or secrets, which is then judged like any other.</summary>
+internal sealed class RollbackRequests(OperationContext context)
 {
+    private readonly DeployRequests _deploys = new(context);
+
     public async Task<Deployment> RollBackAsync(DeployRequest request, CancellationToken cancel)
     {
         if (request is not { Undoes: { } number, Files: [], Secret: null, Remove: [], IsWhole: false })
@@ -15,8 +17,8 @@ public sealed partial class RegistryOperations
             throw Invalid("a rollback needs the number in undoes, and takes no files, secret, remove or isWhole");
         }
 
-        var snapshot = await read(cancel);
-        var undone = Find(snapshot, number);
+        var snapshot = await context.ReadAsync(cancel);
+        var undone = DeploymentRecords.Find(snapshot, number);
         ThrowIfRefused(WhyNoRollback(undone, request.App));
         var back = request with { App = undone.Plan.App, IsPruning = false };
         if (undone.Plan.Secret is { } secret)
@@ -25,7 +27,7 @@ public sealed partial class RegistryOperations
             var scope = DeployScope.OfSecrets([secret.From], back.App, snapshot);
             var services = scope.Files.Keys.Where(name => !snapshot.Jobs[name].RunsOnce);
             ThrowIfRefused(new RollbackRules(undone, snapshot).WhyOutside(services));
-            return await DeployAsync(back with { Secret = secret.From }, cancel);
+            return await _deploys.DeployAsync(back with { Secret = secret.From }, cancel);
         }
 
         var plan = new RollbackPlan(undone, request.Units?.ToHashSet(), snapshot.Jobs.Keys.ToHashSet(), request.IsPruning);
@@ -34,7 +36,7 @@ public sealed partial class RegistryOperations
             throw new FleetApiException(RollbackPlan.NothingGoesBack(number, plan.Remarks));
         }
 
-        var deployment = await DeployAsync(back with { Files = [.. plan.Files], Remove = [.. plan.Remove] }, cancel);
+        var deployment = await _deploys.DeployAsync(back with { Files = [.. plan.Files], Remove = [.. plan.Remove] }, cancel);
 
         // A job comes back after all if an old file needs it.
         var outdated = deployment.Plan.Steps.Select(step => RollbackPlan.StaysAway(step.Unit));

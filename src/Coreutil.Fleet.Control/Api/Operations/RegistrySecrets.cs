@@ -8,7 +8,7 @@ using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Secrets;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Api.Operations;
 
 /// <summary>Keeps secrets in the registry. fleetd's API uses it, and so does fleetctl with --driver=etcd, which has no key.</summary>
 /// <param name="read">Returns the present registry.</param>
@@ -53,7 +53,7 @@ public sealed class RegistrySecrets(
             var first = FindFirst(versions, snapshot);
             return new(IntentOf(first), async limit =>
             {
-                RegistryOperations.Enforce(await _check.JudgeValuesAsync(values, snapshot, limit));
+                UnitAdmission.Enforce(await _check.JudgeValuesAsync(values, snapshot, limit));
                 await RegistryCall.RunAsync(() => StoreAsync(versions, values, snapshot, limit));
                 await RegistryCall.RunAsync(() => BeginAsync(first, limit));
                 return new(versions[0], IsFirst: first.Length > 0);
@@ -165,7 +165,7 @@ public sealed class RegistrySecrets(
         var deployment = planner?.Plan(verdict, time.GetUtcNow(), Requester.Name)
             ?? new(Number: 0, new(time.GetUtcNow(), request.Pace, Steps: []), DeployProgress.Start)
             {
-                Warnings = RegistryOperations.Enforce(verdict),
+                Warnings = UnitAdmission.Enforce(verdict),
             };
         if (request.IsDryRun)
         {
@@ -185,7 +185,8 @@ public sealed class RegistrySecrets(
             deployment = planner?.Plan(verdict, time.GetUtcNow(), Requester.Name) ?? deployment;
         }
 
-        return planner is null ? deployment : await new RegistryOperations(registry, read, time).BeginAsync(deployment, planner, cancel);
+        var writer = new DeploymentWriter(new(registry, read, time));
+        return planner is null ? deployment : await writer.BeginAsync(deployment, planner, cancel);
     }
 
     private async Task StoreAsync(

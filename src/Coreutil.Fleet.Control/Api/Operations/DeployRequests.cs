@@ -1,0 +1,102 @@
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api.Operations;
+
+/// <summary>Plans a deployment, and begins it unless it is a dry run.</summary>
+internal sealed class DeployRequests(OperationContext context)
+{
+    public async Task<Deployment> DeployAsync(DeployRequest request, CancellationToken cancel)
+    {
+        ThrowIfRefused(OperationRules.WhyBadPace(request.Pace), ErrorCode.Invalid);
+        ThrowIfRefused(OperationRules.WhyTooMany(request.Files.Length), ErrorCode.TooMany);
+        bool hasBoth = !request.Files.IsEmpty && request.Secret is not null;
+        ThrowIfRefused(hasBoth ? "a deployment changes either files or a secret" : null, ErrorCode.Invalid);
+        bool isWordy = request.Message?.Length > DeployPlan.MaxMessage || request.Commit?.Length > DeployPlan.MaxMessage;
+        ThrowIfRefused(isWordy ? $"a message or commit may have {DeployPlan.MaxMessage} characters" : null, ErrorCode.Invalid);
+        ThrowIfRefused(PreviewRules.WhyMalformed(request), ErrorCode.Invalid);
+        var files = new GivenFiles(context);
+        var given = await files.ReadAsync(request.Files, cancel);
+        await files.ReplicateAsync(request.IsDryRun ? [] : given.Values, cancel);
+        return await context.PassAsync(request.IsDryRun, Prepare, cancel);
+
+        Change<Deployment> Prepare(RegistrySnapshot snapshot)
+        {
+            var planner = new DeploymentPlanner(request, given, SecretsOf(request, snapshot), snapshot);
+            return new(planner.Intent, limit => CarryOutAsync(request, given, planner, limit));
+        }
+    }
+
+    /// <summary>Gives a preview the values that a permanent application has got without it. That does not renew its deadline.</summary>
+    public Task DeploySecretsAsync(Preview preview, SecretVersion[] current, CancellationToken cancel)
+    {
+        var request = new DeployRequest(Files: [], DeployPace.Default) { App = preview.App };
+        return context.NewGate().PassAsync(Prepare, cancel);
+
+        Change<Deployment> Prepare(RegistrySnapshot snapshot)
+        {
+            if (snapshot.FindPreview(preview.App) is not { IsActive: true } || current.Any(one => one != snapshot.CurrentSecret(one.Name)))
+            {
+                throw Busy(new("a change of the preview or its secrets", Claims.Application(preview.App)));
+            }
+
+            var planner = new DeploymentPlanner(request, given: [], current, snapshot);
+            return new(planner.Intent, limit =>
+            {
+                var deployment = planner.Plan(new(), context.Time.GetUtcNow(), context.Requester.Name);
+                return new DeploymentWriter(context).BeginAsync(deployment, planner, limit);
+            });
+        }
+    }
+
+    private async Task<Deployment> CarryOutAsync(
+        DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner, CancellationToken cancel)
+    {
+        var snapshot = planner.Snapshot;
+        if (!request.IsDryRun && snapshot.FindPreview(request.App) is { IsActive: false } ending)
+        {
+            throw Busy(PreviewRecords.EndOf(ending));
+        }
+
+        var evictor = new Evictor(context);
+        var evicted = evictor.FindInWayOfDeployment(request, given, planner);
+        if (request.IsDryRun && evicted.Length > 0)
+        {
+            planner = new(request, given, secrets: [], PreviewEvictions.Without(snapshot, [.. evicted.Select(one => one.Preview)]));
+        }
+        else if (!request.IsDryRun && request.App is not null)
+        {
+            await evictor.EvictAsync(evicted, request.App, snapshot, cancel);
+        }
+
+        var verdict = request.Secret is null
+            ? await new UnitAdmission(context).JudgeAsync(planner.Scope.Proposal, cancel)
+            : await context.SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, cancel);
+        verdict = verdict.And(new() { Warnings = [.. evicted.Select(Evictor.DescribePlanned)] });
+        var deployment = planner.Plan(verdict, context.Time.GetUtcNow(), context.Requester.Name);
+        deployment = await new PreviewRecords(context).RenewAsync(deployment, request, planner, cancel);
+        if (request.IsDryRun)
+        {
+            return deployment;
+        }
+
+        if (planner.Intent.Target is { } target)
+        {
+            await context.Queue.OvertakeAsync(target, cancel);
+        }
+
+        return await new DeploymentWriter(context).BeginAsync(deployment, planner, cancel);
+    }
+
+    /// <summary>Secrets that have changed together go back together.</summary>
+    private static SecretVersion[] SecretsOf(DeployRequest request, RegistrySnapshot snapshot)
+    {
+        var undone = snapshot.Deployments.GetValueOrDefault(request.Undoes ?? 0)?.Plan.AllSecrets ?? [];
+        return request.Secret is { } secret ? [.. undone.Select(change => change.From).Prepend(secret).DistinctBy(one => one.Name)] : [];
+    }
+}

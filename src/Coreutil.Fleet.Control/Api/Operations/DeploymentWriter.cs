@@ -1,0 +1,103 @@
+using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
+using Coreutil.Fleet.Scheduling;
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api.Operations;
+
+/// <summary>Stores a planned deployment, with all that must be in the registry before it.</summary>
+internal sealed class DeploymentWriter(OperationContext context)
+{
+    /// <summary>Makes the writes of a planned deployment. The caller has passed the gate.</summary>
+    public async Task<Deployment> BeginAsync(Deployment deployment, DeploymentPlanner planner, CancellationToken cancel)
+    {
+        var (plan, snapshot) = (deployment.Plan, planner.Snapshot);
+        bool hasOperations = OperationRules.HasOperations(snapshot);
+        if (plan.App is { } app)
+        {
+            await RegistryCall.RunAsync(() => context.Registry.SetAppAsync(planner.Scope.Adopted, app, cancel));
+        }
+
+        if (!plan.HasChanges)
+        {
+            var writes = planner.Secrets.Select(secret => context.Registry.SetCurrentSecretAsync(secret, cancel));
+            await RegistryCall.RunAsync(() => Task.WhenAll(writes));
+            return deployment with { Operation = hasOperations ? await BeginCheckAsync(plan, snapshot, cancel) : null };
+        }
+
+        await SaveAliasesAsync(planner.KeptRuns, cancel);
+        await RestartKeptAsync(deployment, snapshot, cancel);
+        var obsolete = PrunedRuns.FindObsolete(plan.App, snapshot);
+        await RegistryCall.RunAsync(() => context.Registry.ForgetRunsAsync(obsolete, cancel));
+        var expired = AppHistory.FindExpired(deployment, snapshot);
+        await RegistryCall.RunAsync(() => context.Registry.ForgetDeploymentsAsync(expired, cancel));
+        deployment = await StoreAsync(deployment, planner.Scope.Files.Values.Distinct(), cancel);
+        return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };
+    }
+
+    /// <summary>Gives the deployment the first free number. Unrelated deployments may take numbers at the same time.</summary>
+    private async Task<Deployment> StoreAsync(Deployment deployment, IEnumerable<StoredUnit> files, CancellationToken cancel)
+    {
+        while (await RegistryCall.RunAsync(context.Registry.BeginDeploymentAsync(deployment, files, cancel)) is { } other)
+        {
+            // An older fleetd takes no ticket.
+            if (Conflicts.FindDeployment(deployment.Plan.Reservation, [other]) is { } blocker)
+            {
+                throw Busy(blocker);
+            }
+
+            deployment = deployment with { Number = deployment.Number + 1 };
+            files = [];
+        }
+
+        return deployment;
+    }
+
+    /// <summary>Returns the ID of an operation that waits for the units of a plan without steps, or null if they are healthy.</summary>
+    private async Task<string?> BeginCheckAsync(DeployPlan plan, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        var state = ClusterState.Of(snapshot);
+        string[] units = [.. DeployResult.UnchangedOf(plan, state)];
+        if (DeployResult.FindDown(units, state) is null)
+        {
+            return null;
+        }
+
+        var request = new OperationRequest(OperationKind.Deploy) { Units = units, Limits = new(MaxUnavailable: 1, plan.Pace.Timeout) };
+        var check = new Operation($"check-{Guid.NewGuid():N}", request, OperationPhase.Running, Finished: [], Pending: [], plan.Time);
+        await RegistryCall.RunAsync(() => context.Registry.BeginOperationAsync(check, files: [], cancel));
+        return check.Id;
+    }
+
+    /// <summary>This comes before the plan, so that no machine finds the new file without its run.</summary>
+    private async Task SaveAliasesAsync(Job[] jobs, CancellationToken cancel)
+    {
+        foreach (var job in jobs)
+        {
+            await RegistryCall.RunAsync(context.Registry.ChangeRunsAsync(job.Name, AddAlias, cancel));
+
+            RunRecord AddAlias(RunRecord found) =>
+                found.RunOf(job.Runs.Hash!) is null ? found : found with { Hash = job.Runs.Hash, Alias = job.Runs.Alias };
+        }
+    }
+
+    /// <summary>This comes before the plan, so that the engine never judges the failure of the earlier attempt.</summary>
+    private async Task RestartKeptAsync(Deployment deployment, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        if (!OperationRules.HasRestarts(snapshot))
+        {
+            return;
+        }
+
+        var limits = new StopLimits(deployment.Plan.Pace.MaxUnavailable, deployment.Plan.Pace.Timeout);
+        foreach (var job in Leftovers.FindFailed(deployment.Plan, ClusterState.Of(snapshot)))
+        {
+            var request = new RestartRequest(DeploymentStatus.IdOf(deployment.Number), job.TargetMachine!, limits);
+            await new RestartRequests(context).RestartAsync(job.Name, request, cancel);
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
+using Coreutil.Fleet.Scheduling;
+using static Coreutil.Fleet.Api.FleetApiException;
+
+namespace Coreutil.Fleet.Api.Operations;
+
+/// <summary>Writes the record of a preview: a deployment renews it, and an end marks it for the engine's loop, which removes it.</summary>
+internal sealed class PreviewRecords(OperationContext context)
+{
+    /// <summary>Returns what a command waits for while this preview is being removed.</summary>
+    public static Blocker EndOf(Preview preview) => new($"the removal of the preview {preview.App}", Claims.Application(preview.App));
+
+    /// <inheritdoc cref="IOperationsApi.EndPreviewAsync"/>
+    public async Task<PreviewEnd> EndAsync(string id, CancellationToken cancel)
+    {
+        var snapshot = await context.ReadAsync(cancel);
+        if (snapshot.Previews.GetValueOrDefault(id) is not { } preview)
+        {
+            return new(IsRemoved: true, Warnings: []);
+        }
+
+        if (preview.IsActive)
+        {
+            foreach (var running in snapshot.OpenDeployments.Where(deployment => deployment.Plan.App == preview.App))
+            {
+                await GuestDeployments.HaltAsync(running, "its preview is destroyed", context.Registry, cancel);
+            }
+
+            await BeginEndAsync(preview, cancel);
+        }
+
+        return new(preview.IsRemoved, WarnOfHolders(preview, snapshot));
+    }
+
+    /// <summary>Marks the preview as ended. That takes turns with its deployments, so no unit is created after the end.</summary>
+    public Task BeginEndAsync(Preview preview, CancellationToken cancel, Eviction? eviction = null)
+    {
+        var removal = EndOf(preview);
+        var intent = new Intent(removal.Title, Reservation.Of([new(removal.Resource)]));
+        var ended = preview with { Ended = context.Time.GetUtcNow(), Eviction = eviction };
+        var change = new Change<Preview>(intent, async limit =>
+        {
+            await WriteAsync(preview, ended, limit);
+            return ended;
+        });
+        return context.NewGate().PassAsync(_ => change, cancel);
+    }
+
+    /// <summary>
+    /// Creates, renews or removes the record as the request asks, and returns the deployment with a remark on that. It comes before the
+    /// deployment's own writes, so the first unit finds the record, and a failed deployment expires too.
+    /// </summary>
+    public async Task<Deployment> RenewAsync(
+        Deployment deployment, DeployRequest request, DeploymentPlanner planner, CancellationToken cancel)
+    {
+        var present = planner.Snapshot.FindPreview(request.App);
+        var next = PreviewRules.Plan(request, planner.Scope, planner.Snapshot, context.Time.GetUtcNow());
+        if (PreviewRules.Describe(present, next) is not { } remark)
+        {
+            return deployment;
+        }
+
+        if (request.IsDryRun)
+        {
+            remark = $"Without --dry-run: {remark}";
+        }
+        else
+        {
+            await WriteAsync(present, next, cancel);
+        }
+
+        return deployment with { Expires = next?.Deadline, Remarks = [.. deployment.Remarks ?? [], remark] };
+    }
+
+    /// <summary>Names each machine that still has data of the preview. A machine that has tried to delete it has left its error.</summary>
+    private static string[] WarnOfHolders(Preview preview, RegistrySnapshot snapshot)
+    {
+        var warnings = new List<string>();
+        foreach (var (machineId, error) in preview.Holders)
+        {
+            string reason = error.Length > 0 ? error : "it does not answer, or a unit is still stopping";
+            warnings.Add($"{DataTexts.Label(machineId, ClusterState.Of(snapshot))} deletes its data later: {reason}");
+        }
+
+        return [.. warnings];
+    }
+
+    /// <exception cref="FleetApiException">Another command has changed the record, so this one must wait and try again.</exception>
+    private async Task WriteAsync(Preview? present, Preview? wanted, CancellationToken cancel)
+    {
+        bool isWritten = await RegistryCall.RunAsync(context.Registry.ChangePreviewAsync(present, wanted, cancel));
+        if (!isWritten)
+        {
+            throw Busy(new("a change of the preview", Claims.Application((present ?? wanted)!.App)));
+        }
+    }
+}
