@@ -5,12 +5,10 @@ using Coreutil.Core.Tls;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Failover;
+using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Alerts;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Server;
-using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Engine.Previews;
 using Coreutil.Fleet.Fetching.Uploads;
@@ -34,14 +32,18 @@ namespace Coreutil.Fleet;
 /// <summary>One machine of the fleet, with its connection to the store and its API handlers. It has no sockets of its own.</summary>
 public sealed class FleetServer : IAsyncDisposable
 {
+    private readonly FleetConfig _config;
+    private readonly IUnitManager _manager;
+    private readonly RosterWatch? _roster;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly string _id;
-    private readonly EtcdHttpClient _http;
+    private readonly MachineFacts _facts;
+    private readonly ClusterLinks _links;
+    private readonly SecretKeys? _secretKeys;
     private readonly MachineContainers _containers;
-    private readonly FleetMember _member;
-    private readonly MachineForwarder _forwarder;
     private readonly MachineFiles _files;
+    private readonly FleetMember _member;
     private readonly FleetApi _api;
     private readonly MachineMetrics _machineMetrics;
     private readonly EventRecorder _events;
@@ -62,167 +64,39 @@ public sealed class FleetServer : IAsyncDisposable
     private FleetServer(
         FleetConfig config, IUnitManager manager, ILogger log, TimeProvider time, Action<EtcdRequest, Uri>? onRequest, RosterWatch? roster)
     {
-        (_log, _time) = (log, time);
-        string instance = LocalInstance.Read(config.StateDirectory);
-        string? disk = LocalDisk.Read(config.StateDirectory);
-        var worker = roster?.Own is { IsWorker: true } own ? own : null;
-        if (worker is not null && config.Ingress.IsEnabled)
-        {
-            throw new FleetStartException(IngressConfig.NotOnWorker);
-        }
-
-        var key = worker is null ? ReadSecretKey(config) : null;
-        var engine = new MachineEngine(config);
-        var disks = new MountedDisks(Path.GetFullPath(config.StateDirectory), Path.GetFullPath(config.FetchDirectory));
-        var vitals = new VitalsLoop(config, disks.Measure, isMember: roster is not null && worker is null, time)
-        {
-            ListLinks = NetworkLinks.List,
-            ListRestarts = () => WatchdogRestarts.Read(),
-        };
-        var trials = new MachineTrials(Path.GetFullPath(config.StateDirectory), manager, time);
-        _stalls = new(_watched, () => _member!.Watch.HasRecentBeat(config.AgentTtl), time, log);
+        (_config, _manager, _roster, _log, _time) = (config, manager, roster, log, time);
+        _facts = new MachineFacts(config, roster, time);
+        _stalls = new StallWatch(_watched, () => _member!.Watch.HasRecentBeat(config.AgentTtl), time, log);
         _id = ReadMachine().Id;
         if (roster is not null && roster.Own.Id != _id)
         {
             log.MachineIdChanged(roster.Own.Id, _id);
         }
 
-        _http = new(StoreOf(config, log, roster) with { OnRequest = onRequest });
-        var tls = TlsOf(config);
-        _forwarder = new(tls with { Servers = roster?.Machines });
-        _containers = new(config.DockerEndpoint, time, log);
-        var paths = new RegistryKeys(config.EtcdKeyPrefix);
-        var home = new RegistryHome(_http, paths, config.EtcdApi, time);
-        var keys = new GuardedKeys(home.Keys(isMember: true), _http.Choice, config.AgentTtl, time);
-        var ownKey = roster is not null && config.TlsKeyFile is { } keyFile ? new MachineKey(File.ReadAllText(keyFile)) : null;
-        var shared = ownKey is null ? null : new SharedKeys(keys, paths, ownKey, time);
-        var secretKeys = key is null ? null : new SecretKeys(key, shared);
-        _files = new(config, roster, tls, keys, time, log, _stopLoops.Token);
-        _memberLoops.AddRange(_files.Loops);
-        var hosts = new MemberHosts(_http, keys, paths);
-        var etcd = new EtcdSurvey(new(_http), hosts, time);
-        _member = new(config, ReadMachine, new(keys, manager, _containers, time, log)
-        {
-            HasProxies = true,
-            Etcd = etcd,
-            Reboot = manager is SystemdUnitManager && !config.SystemdUser ? SystemdUnitManager.RebootAsync : null,
-            Roster = roster,
-            Engine = engine,
-            SecretKeys = secretKeys,
-            Space = _files.Space,
-            Uploads = _files.Cluster,
-            Members = worker is null ? null : new MemberSecrets(roster!, tls),
-        });
-        var registry = _member.Registry;
+        _links = new ClusterLinks(config, roster, onRequest, time, log);
+        _containers = new MachineContainers(config.DockerEndpoint, time, log);
+        _secretKeys = ReadSecretKeys();
+        _files = new MachineFiles(config, roster, _links.Tls, _links.Keys, time, log, _stopLoops.Token);
+        _member = CreateMember();
 
         // EngineLease.IsHeld does not fit here, because it is false during each renewal.
-        _events = new(registry, keys, paths, IsLeader, _id, time, log);
-        _hosts = new(registry, keys, paths, IsLeader, time);
-        _changes = new(registry, keys, paths, time, log) { OnlyLogs = worker is not null };
-        if (worker is null)
-        {
-            // A resolver that is down makes this loop slow, but is no fault of this machine.
-            var part = WatchedPart.Chore(hosts.Progress, "looks for its member of etcd");
-            AddLoop(cancel => hosts.RunAsync(_member.Registered, ReadMachine, time, cancel), part);
-        }
+        var (registry, keys, paths) = (_member.Registry, _links.Keys, _links.Paths);
+        _events = new EventRecorder(registry, keys, paths, IsLeader, _id, time, log);
+        _hosts = new HostRecorder(registry, keys, paths, IsLeader, time);
+        _changes = new ChangeRecorder(registry, keys, paths, time, log) { OnlyLogs = _facts.IsWorker };
 
-        if (roster is not null)
-        {
-            _memberLoops.Add(cancel => roster.RunAsync(keys, _http, paths, time, cancel));
-        }
-
-        if (config.Ingress.IsEnabled)
-        {
-            var store = new CertificateStore(registry, keys, paths, secretKeys, time);
-            var certificates = new CertificateLoop(config.Ingress, _id, registry, store, time, log);
-            AddLoop(certificates.RunAsync, WatchedPart.Loop(certificates.Progress, "orders certificates"));
-        }
-
-        if (config.EtcdPeers)
-        {
-            var fallback = new PeerFallback(_http, spares => log.SparesChanged(spares.IsEmpty ? "none" : string.Join(", ", spares)))
-            {
-                ListKnownPeers = () => ListKnownPeers(config, roster),
-            };
-            var progress = new LoopProgress();
-            var part = WatchedPart.Chore(progress, "looks for other members of etcd");
-            AddLoop(cancel => fallback.RunAsync(config.AgentTtl / 2, () => progress.BeginPass(), time, cancel), part);
-        }
-
-        var secrets = new StoredSecrets(secretKeys, registry);
-        var alerts = new AlertGround(registry, keys, paths, secrets, new(time), Environment.MachineName, time);
-        AddLoop(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel), WatchedPart.Loop(vitals.Progress, "measures the disks"));
-        AddLoop(trials.RunAsync, trials.Parts);
-        AddLoop(cancel => _stalls.RunAsync(_member.Presence.OnChanged, cancel), _member.ListParts());
-        Watch(
-            WatchedPart.Chore(_files.Progress, "copies and removes uploads"),
-            WatchedPart.Chore(_files.Space.Progress, "makes room on the disk"),
-            WatchedPart.Loop(_events.Progress, "records events"),
-            WatchedPart.Loop(_hosts.Progress, "records the hosts"),
-            WatchedPart.Loop(_changes.Progress, "records who changed what"));
-        var dataFiles = new DataFilesHandler(registry, new(engine.Find), _forwarder, _id, time);
+        var secrets = new StoredSecrets(_secretKeys, registry);
+        var alerts = new AlertGround(registry, keys, paths, secrets, new Webhook(time), Environment.MachineName, time);
+        var dataFiles = new DataFilesHandler(registry, new DataMeter(_facts.Engine.Find), _links.Forwarder, _id, time);
+        AddClusterLoops();
+        AddMachineLoops();
         if (!config.DisableEngine)
         {
-            var clocks = new ClockSurvey(_id, _forwarder.ReadDateAsync, time);
-            var alertLoop = new AlertLoop(alerts, etcd, IsLeader, config.AgentTtl, log) { Clocks = clocks };
-            AddLoop(alertLoop.RunAsync, WatchedPart.Loop(alertLoop.Progress, "sends alerts"));
-            var deadlines = new PreviewDeadlines(registry, keys, paths, Path.Combine(config.StateDirectory, "deadlines"), time);
-            var previews = new PreviewLoop(registry, deadlines, IsLeader, _changes.Add, time)
-            {
-                HasWrongClock = () => clocks.IsOwnWrong,
-                HasFilesAsync = dataFiles.HasFilesAsync,
-            };
-            AddLoop(previews.RunAsync, WatchedPart.Loop(previews.Progress, "ends previews"));
+            AddLeaderLoops(alerts, dataFiles);
         }
 
-        var parts = new FleetApiParts(
-            registry,
-            new(registry, config.TokenLimit),
-            new(registry, config.TokenLimit, log),
-            new(registry, manager, _member.Units, _containers, _forwarder, _id, _member.Agent.RestartAsync),
-            new(registry, _member.Agent.LastFailureOf, _id),
-            new(registry, new(_member.Workloads, manager, _containers, time), _member.Ports, _forwarder, _id, time),
-            new(registry, new(_member.Workloads, _id, time), _forwarder, _id, time)
-            {
-                ReadDisks = () => vitals.Disks,
-                Traffic = _member.Proxies!.Traffic,
-            },
-            dataFiles,
-            new(registry, etcd, async cancel => !_isStopped && await IsAvailableAsync(config.EtcdRequestTimeout, cancel), time),
-            Metrics,
-            _changes,
-            secretKeys,
-            new(registry, secrets, keys, paths),
-            _files.Cluster,
-            new(_files.Cluster, _files.Own, ReadCurrentAsync),
-            new(
-                () => registry.Snapshot, _member.Images!, _forwarder, _id,
-                id => roster?.Current.Members.Any(member => member.Id == id) == true),
-            new(alerts),
-            new(_id, manager, _member.Units, etcd, keys, paths));
-        _api = new(parts, cancel => WaitUntilAvailableAsync(config.EtcdRequestTimeout, cancel), log)
-        {
-            IsStoreFull = () => _member.Presence.IsStoreFull,
-            Engine = _member.Engine,
-        };
-        var local = new LocalSources(config, _http) { ReadIngressAsync = _member.Proxies.ReadMetricsAsync, ReadDisks = () => vitals.Disks };
-        _machineMetrics = new(Metrics, ReadCurrentAsync, etcd, local, time);
-
-        MachineState ReadMachine()
-        {
-            var machine = LocalMachine.Read(config, instance) with { Disk = disk, Vitals = _stalls.Complete(vitals.Current) };
-            string? keyId = key?.Id ?? worker?.SecretKeyId;
-            return machine with
-            {
-                ApiAddress = AdvertisedAddress.Of(config, machine.PublicIp),
-                SecretKeyId = keyId,
-                HasLostAddress = roster is not null && machine.PublicIp == roster.Own.Address && roster.File.HasLostAddress(),
-                ContainerEngine = engine.Find()?.Engine,
-                Architecture = MachineEngine.Processor,
-                HasRestic = Restic.IsInstalled,
-                HasFence = config.Fence,
-            };
-        }
+        _api = CreateApi(alerts, dataFiles);
+        _machineMetrics = CreateMetrics();
     }
 
     /// <summary>Completes when the server is stopped. Fails if a part of it failed unexpectedly.</summary>
@@ -250,7 +124,8 @@ public sealed class FleetServer : IAsyncDisposable
             Directory.CreateDirectory(config.StateDirectory);
             var server = new FleetServer(config, manager, log, time, onRequest, roster);
             var now = time.GetUtcNow();
-            foreach (string warning in server._http.CertificateWarnings(now).Concat(CertificateCheck.OfServer(config.TlsCertFile, [], now)))
+            var ofClient = server._links.Http.CertificateWarnings(now);
+            foreach (string warning in ofClient.Concat(CertificateCheck.OfServer(config.TlsCertFile, [], now)))
             {
                 log.CertificateIsFaulty(warning);
             }
@@ -319,14 +194,13 @@ public sealed class FleetServer : IAsyncDisposable
         _isStopped = true;
         await _stopLoops.CancelAsync();
         await Completion.EndAsync();
-        _http.StopExtendingTimeout();
+        _links.Http.StopExtendingTimeout();
         await _member.LeaveAsync(mode);
         await _stopWatches.CancelAsync();
         await _watching.EndAsync();
         _containers.Dispose();
-        _forwarder.Dispose();
         _files.Dispose();
-        _http.Dispose();
+        _links.Dispose();
         _stopLoops.Dispose();
         _stopWatches.Dispose();
     }
@@ -336,6 +210,164 @@ public sealed class FleetServer : IAsyncDisposable
 
     /// <summary>Returns the state of this machine's units as JSON, with upstream fleet's names. SIGUSR1 prints it.</summary>
     public string DumpState() => System.Text.Encoding.UTF8.GetString(JsonWriting.CollectObject(WriteState, new() { Indented = true }));
+
+    private MachineState ReadMachine() => _facts.Read(_stalls);
+
+    /// <summary>A machine with a roster also reads from the store the keys that have replaced its first one.</summary>
+    private SecretKeys? ReadSecretKeys()
+    {
+        SharedKeys? shared = null;
+        if (_roster is not null && _config.TlsKeyFile is { } keyFile)
+        {
+            shared = new SharedKeys(_links.Keys, _links.Paths, new MachineKey(File.ReadAllText(keyFile)), _time);
+        }
+
+        return _facts.SecretKey is { } key ? new SecretKeys(key, shared) : null;
+    }
+
+    private FleetMember CreateMember()
+    {
+        bool canReboot = _manager is SystemdUnitManager && !_config.SystemdUser;
+        var ground = new MemberGround(_links.Keys, _manager, _containers, _time, _log)
+        {
+            HasProxies = true,
+            Etcd = _links.Etcd,
+            Reboot = canReboot ? SystemdUnitManager.RebootAsync : null,
+            Roster = _roster,
+            Engine = _facts.Engine,
+            SecretKeys = _secretKeys,
+            Space = _files.Space,
+            Uploads = _files.Cluster,
+            Members = _facts.IsWorker ? new MemberSecrets(_roster!, _links.Tls) : null,
+        };
+        return new FleetMember(_config, ReadMachine, ground);
+    }
+
+    /// <summary>Adds the loops that follow the cluster: its uploads, members, roster and certificates.</summary>
+    private void AddClusterLoops()
+    {
+        _memberLoops.AddRange(_files.Loops);
+        if (!_facts.IsWorker)
+        {
+            // A resolver that is down makes this loop slow, but is no fault of this machine.
+            var part = WatchedPart.Chore(_links.Hosts.Progress, "looks for its member of etcd");
+            AddLoop(cancel => _links.Hosts.RunAsync(_member.Registered, ReadMachine, _time, cancel), part);
+        }
+
+        if (_roster is not null)
+        {
+            _memberLoops.Add(cancel => _roster.RunAsync(_links.Keys, _links.Http, _links.Paths, _time, cancel));
+        }
+
+        if (_config.Ingress.IsEnabled)
+        {
+            var store = new CertificateStore(_member.Registry, _links.Keys, _links.Paths, _secretKeys, _time);
+            var certificates = new CertificateLoop(_config.Ingress, _id, _member.Registry, store, _time, _log);
+            AddLoop(certificates.RunAsync, WatchedPart.Loop(certificates.Progress, "orders certificates"));
+        }
+
+        if (_config.EtcdPeers)
+        {
+            AddPeerLoop();
+        }
+    }
+
+    /// <summary>Keeps a list of other members of etcd, for the time when the configured ones fail.</summary>
+    private void AddPeerLoop()
+    {
+        var fallback = new PeerFallback(_links.Http, spares => _log.SparesChanged(spares.IsEmpty ? "none" : string.Join(", ", spares)))
+        {
+            ListKnownPeers = () => ListKnownPeers(_config, _roster),
+        };
+        var progress = new LoopProgress();
+        var part = WatchedPart.Chore(progress, "looks for other members of etcd");
+        AddLoop(cancel => fallback.RunAsync(_config.AgentTtl / 2, () => progress.BeginPass(), _time, cancel), part);
+    }
+
+    /// <summary>Adds the loops that watch this machine: its disks, its unit manager, and the progress of all other loops.</summary>
+    private void AddMachineLoops()
+    {
+        var vitals = _facts.Vitals;
+        var trials = new MachineTrials(Path.GetFullPath(_config.StateDirectory), _manager, _time);
+        AddLoop(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel), WatchedPart.Loop(vitals.Progress, "measures the disks"));
+        AddLoop(trials.RunAsync, trials.Parts);
+        AddLoop(cancel => _stalls.RunAsync(_member.Presence.OnChanged, cancel), _member.ListParts());
+        Watch(
+            WatchedPart.Chore(_files.Progress, "copies and removes uploads"),
+            WatchedPart.Chore(_files.Space.Progress, "makes room on the disk"),
+            WatchedPart.Loop(_events.Progress, "records events"),
+            WatchedPart.Loop(_hosts.Progress, "records the hosts"),
+            WatchedPart.Loop(_changes.Progress, "records who changed what"));
+    }
+
+    /// <summary>Adds the loops that act for the cluster while this machine has the engine.</summary>
+    private void AddLeaderLoops(AlertGround alerts, DataFilesHandler dataFiles)
+    {
+        var clocks = new ClockSurvey(_id, _links.Forwarder.ReadDateAsync, _time);
+        var alertLoop = new AlertLoop(alerts, _links.Etcd, IsLeader, _config.AgentTtl, _log) { Clocks = clocks };
+        AddLoop(alertLoop.RunAsync, WatchedPart.Loop(alertLoop.Progress, "sends alerts"));
+
+        string notes = Path.Combine(_config.StateDirectory, "deadlines");
+        var deadlines = new PreviewDeadlines(_member.Registry, _links.Keys, _links.Paths, notes, _time);
+        var previews = new PreviewLoop(_member.Registry, deadlines, IsLeader, _changes.Add, _time)
+        {
+            HasWrongClock = () => clocks.IsOwnWrong,
+            HasFilesAsync = dataFiles.HasFilesAsync,
+        };
+        AddLoop(previews.RunAsync, WatchedPart.Loop(previews.Progress, "ends previews"));
+    }
+
+    private FleetApi CreateApi(AlertGround alerts, DataFilesHandler dataFiles)
+    {
+        var (registry, forwarder) = (_member.Registry, _links.Forwarder);
+        var commands = new UnitCommands(_member.Workloads, _manager, _containers, _time);
+        var meter = new UsageMeter(_member.Workloads, _id, _time);
+        var parts = new FleetApiParts
+        {
+            Registry = registry,
+            Metrics = Metrics,
+            Changes = _changes,
+            Key = _secretKeys,
+            Uploads = _files.Cluster,
+            Alerts = new AlertSetup(alerts),
+            LocalSurvey = new LocalSurvey(_id, _manager, _member.Units, _links.Etcd, _links.Keys, _links.Paths),
+            Reads = new ReadHandlers(registry, _config.TokenLimit),
+            Units = new UnitsHandler(registry, _config.TokenLimit, _log),
+            Local = new LocalUnitHandler(registry, _manager, _member.Units, _containers, forwarder, _id, _member.Agent.RestartAsync),
+            Placement = new PlacementHandler(registry, _member.Agent.LastFailureOf, _id),
+            Exec = new ExecHandler(registry, commands, _member.Ports, forwarder, _id, _time),
+            Usage = new UsageHandler(registry, meter, forwarder, _id, _time)
+            {
+                ReadDisks = () => _facts.Vitals.Disks,
+                Traffic = _member.Proxies!.Traffic,
+            },
+            DataFiles = dataFiles,
+            Overview = new OverviewHandler(registry, _links.Etcd, IsServingAsync, _time),
+            Given = new GivenSecretsHandler(registry, alerts.Secrets, _links.Keys, _links.Paths),
+            Files = new FilesHandler(_files.Cluster, _files.Own, ReadCurrentAsync),
+            Images = new ImagesHandler(() => registry.Snapshot, _member.Images!, forwarder, _id, IsMember),
+        };
+        return new FleetApi(parts, cancel => WaitUntilAvailableAsync(_config.EtcdRequestTimeout, cancel), _log)
+        {
+            IsStoreFull = () => _member.Presence.IsStoreFull,
+            Engine = _member.Engine,
+        };
+
+        async Task<bool> IsServingAsync(CancellationToken cancel) =>
+            !_isStopped && await IsAvailableAsync(_config.EtcdRequestTimeout, cancel);
+
+        bool IsMember(string machineId) => _roster?.Current.Members.Any(member => member.Id == machineId) == true;
+    }
+
+    private MachineMetrics CreateMetrics()
+    {
+        var local = new LocalSources(_config, _links.Http)
+        {
+            ReadIngressAsync = _member.Proxies!.ReadMetricsAsync,
+            ReadDisks = () => _facts.Vitals.Disks,
+        };
+        return new MachineMetrics(Metrics, ReadCurrentAsync, _links.Etcd, local, _time);
+    }
 
     private void AddLoop(Func<CancellationToken, Task> run, params IEnumerable<WatchedPart?> parts)
     {
@@ -412,46 +444,6 @@ public sealed class FleetServer : IAsyncDisposable
             await first;
         }
     }
-
-    /// <summary>Returns the certificate with which this machine calls the fleetd of others.</summary>
-    private static EtcdClientOptions TlsOf(FleetConfig config) =>
-        new() { Endpoints = [], CaFile = config.TlsClientCaFile, CertFile = config.TlsCertFile, KeyFile = config.TlsKeyFile };
-
-    private static SecretKey? ReadSecretKey(FleetConfig config)
-    {
-        string file = config.SecretKeyFile ?? FleetConfig.DefaultSecretKeyFile;
-        try
-        {
-            return config.SecretKeyFile is null && !File.Exists(file) ? null : SecretKey.Read(file);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new FleetStartException($"cannot use secret_key_file {file}: {failure.Reason()}", failure);
-        }
-    }
-
-    private static EtcdClientOptions StoreOf(FleetConfig config, ILogger log, RosterWatch? roster) => new()
-    {
-        // An etcd with an authority of its own is not in the roster.
-        Servers = config.EtcdCaFile == config.TlsClientCaFile ? roster?.Members : null,
-
-        // Each machine starts with a random etcd member, as upstream fleet's client does.
-        Endpoints = [.. config.EtcdServers.OrderBy(_ => Random.Shared.Next())],
-        Resolve = new LocalEtcd(config.EtcdRootSocket).Resolve,
-        EndpointTimeout = config.EtcdRequestTimeout,
-
-        // A heartbeat has half of the TTL, which must be enough for two silent endpoints and a third one.
-        LongestEndpointTimeout = config.AgentTtl / 5,
-
-        // etcd 3 closes a connection that sends more than one ping in five seconds.
-        Ping = (After: TimeSpan.FromSeconds(10), Timeout: TimeSpan.FromSeconds(10)),
-        Username = config.EtcdUsername,
-        Password = config.EtcdPassword,
-        CaFile = config.EtcdCaFile,
-        CertFile = config.EtcdCertFile,
-        KeyFile = config.EtcdKeyFile,
-        OnUnusableFiles = log.TlsFilesUnusable,
-    };
 
     private static IEnumerable<Uri> ListKnownPeers(FleetConfig config, RosterWatch? roster)
     {

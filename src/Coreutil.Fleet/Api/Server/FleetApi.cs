@@ -1,24 +1,14 @@
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Metrics;
-using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
-using Coreutil.Fleet.Uploads;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Api.Server;
-
-internal sealed record FleetApiParts(
-    IRegistry Registry, ReadHandlers Reads, UnitsHandler Units, LocalUnitHandler Local, PlacementHandler Placement,
-    ExecHandler Exec, UsageHandler Usage, DataFilesHandler DataFiles,
-    OverviewHandler Overview, EngineMetrics Metrics, ChangeRecorder Changes, SecretKeys? Key, GivenSecretsHandler Given,
-    IFilesApi Uploads, FilesHandler Files, ImagesHandler Images, AlertSetup Alerts, LocalSurvey LocalSurvey);
 
 /// <summary>
 /// fleet's HTTP API. It selects the handler, refuses requests while the registry is unavailable, and writes failures in the format of upstream fleet.
