@@ -81,7 +81,7 @@ internal sealed class FirewallRules(SetupPlan plan)
         // A firewall may open just the ports that are in use, so a present machine tells whether it misses one.
         bool NeedsUnits(HostSurvey caller) => plan.Addresses.IsNewWay(caller, host)
             ? plan.IngressOf(caller).IsEnabled
-            : caller["unreachable"].Contains($"{address}:", StringComparison.Ordinal);
+            : caller.UnreachableInstances.Contains($"{address}:", StringComparison.Ordinal);
     }
 
     /// <summary>A trial cannot tell which of two firewalls has dropped it.</summary>

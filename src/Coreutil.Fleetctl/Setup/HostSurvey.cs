@@ -19,15 +19,61 @@ internal sealed partial class HostSurvey(RemoteHost host, bool isWorker, string[
 
     public bool IsWorker => isWorker;
 
-    /// <summary>False also after a join that has written only some of its files.</summary>
-    public bool IsInCluster => this["cluster"].Length > 0 && this["stage"] != "Joining";
+    public string MachineId => First("id");
 
-    public Version? Version => Version.TryParse(this["version"], out var version) ? version : null;
+    /// <summary>As <c>uname -m</c> names it.</summary>
+    public string Processor => First("processor");
+
+    /// <summary>The checksum of its cluster's CA, or empty.</summary>
+    public string ClusterId => First("cluster");
+
+    /// <summary>A join has written only some of its files.</summary>
+    public bool IsJoining => First("stage") == "Joining";
+
+    public bool HasLeftCluster => First("stage") is "Left" or "Removed";
+
+    public bool IsInCluster => ClusterId.Length > 0 && !IsJoining;
+
+    /// <summary>It is in a cluster, and the command line names it as a member.</summary>
+    public bool IsPresentMember => IsInCluster && !isWorker;
+
+    /// <summary>It has answered with the machines of its cluster, so its etcd works.</summary>
+    public bool ReadsCluster => Machines.Any();
+
+    /// <summary>Only a member has the private key of the cluster's CA.</summary>
+    public bool HasCaKey => Has("ca-key");
+
+    public bool HasSystemd => Has("systemd");
+
+    public bool HasEtcdData => Has("etcd-data");
+
+    public bool HasExternalEtcd => Has("external-etcd");
+
+    /// <summary>Its coreutil is from the Debian package, and not from install.sh.</summary>
+    public bool HasDebianPackage => Has("package");
+
+    /// <summary>Null if it has no coreutil.</summary>
+    public Version? Version => Version.TryParse(First("version"), out var version) ? version : null;
+
+    /// <summary>The checksum of the archive from which <c>fleetctl setup</c> has installed its program, or empty.</summary>
+    public string InstalledArchive => First("archive");
+
+    /// <summary>What keeps it from going back to an earlier release.</summary>
+    public IEnumerable<string> DowngradeObstacles => All("obstacle");
+
+    /// <summary>The addresses and ports of the instances that it needs and cannot reach, as one text.</summary>
+    public string UnreachableInstances => First("unreachable");
+
+    /// <summary>The present value of fleetd's setting <c>ingress</c>.</summary>
+    public string IngressSetting => All("FLEET_INGRESS").LastOrDefault("false");
+
+    /// <summary>The present value of fleetd's setting <c>ingress_ports</c>.</summary>
+    public string IngressPortsSetting => All("FLEET_INGRESS_PORTS").LastOrDefault("80,443");
 
     public IEnumerable<string> Addresses => All("address");
 
     /// <summary>The address by which its cluster knows it, or null.</summary>
-    public string? OwnAddress => IsInCluster && this["own"] is { Length: > 0 } address ? address : null;
+    public string? OwnAddress => IsInCluster && First("own") is { Length: > 0 } address ? address : null;
 
     /// <summary>The rows of <c>coreutil setup list</c>. There are none while the host cannot read its cluster.</summary>
     public IEnumerable<(string Id, string Address, string State)> Machines => All("machine")
@@ -59,14 +105,13 @@ internal sealed partial class HostSurvey(RemoteHost host, bool isWorker, string[
         }
     }
 
-    public string this[string fact] => All(fact).FirstOrDefault("");
-
+    /// <summary>Returns the values of the lines that begin with this name and an equals sign.</summary>
     public IEnumerable<string> All(string fact) =>
         _lines.Where(line => line.StartsWith($"{fact}=", StringComparison.Ordinal)).Select(line => line[(fact.Length + 1)..]);
 
     public bool Has(string thing) => All("has").Contains(thing);
 
-    public bool HasId(string beginning) => this["id"].StartsWith(beginning, StringComparison.Ordinal);
+    public bool HasId(string beginning) => MachineId.StartsWith(beginning, StringComparison.Ordinal);
 
     /// <summary>Adds the facts that one more function prints.</summary>
     public async Task AskAsync(string[] call, CancellationToken cancel) => _lines.AddRange(await host.CallAsync(call, cancel));
@@ -98,6 +143,8 @@ internal sealed partial class HostSurvey(RemoteHost host, bool isWorker, string[
 
         return null;
     }
+
+    private string First(string fact) => All(fact).FirstOrDefault("");
 
     [GeneratedRegex(@" dev (\S+)")]
     private static partial Regex Device();

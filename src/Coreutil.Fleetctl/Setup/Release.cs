@@ -20,7 +20,7 @@ internal sealed record Release(string Location, Version Version, string Installe
     /// <summary>Returns null if the archive for the host's processor, or its checksum, is missing.</summary>
     public (string Path, string Sum)? FindArchive(HostSurvey host)
     {
-        string runtime = host["processor"] switch { "x86_64" => "x64", "aarch64" => "arm64", var other => other };
+        string runtime = host.Processor switch { "x86_64" => "x64", "aarch64" => "arm64", var other => other };
         string path = Path.Combine(Location, $"coreutil-{Version}-linux-{runtime}.tar.gz");
         string sumFile = $"{path}.sha256";
         return File.Exists(path) && File.Exists(sumFile) ? (path, TextFile.Read(sumFile, LargestText).Text.Split()[0]) : null;

@@ -13,9 +13,6 @@ namespace Coreutil.Fleetctl.Setup;
 /// <param name="Options">The options for <c>coreutil setup</c>.</param>
 internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork? Network, PassedOptions Options)
 {
-    /// <summary>The first release with <c>coreutil setup --rolling</c>.</summary>
-    private static readonly Version _oldest = new(0, 6, 0);
-
     public static string[] SurveyedPrograms => ["tar", "gzip", "nft", "restic", "docker", "podman", .. PackageManagers.Programs];
 
     /// <summary>The user allows a release that is older than that of a host.</summary>
@@ -25,13 +22,11 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
     /// The present machines come first, so that no older release admits a new one. A member that is down precedes the healthy ones,
     /// whose restart could cost the quorum.
     /// </summary>
-    public HostSurvey[] Order { get; } = [.. Hosts.OrderBy(host => (!host.IsInCluster, host.IsWorker, host.Machines.Any()))];
+    public HostSurvey[] Order { get; } = [.. Hosts.OrderBy(host => (!host.IsInCluster, host.IsWorker, host.ReadsCluster))];
 
     public AddressPlan Addresses => new(this);
 
-    public bool HasExternalEtcd => Options.ValueOf("--etcd") is not null || Hosts.Any(host => host.Has("external-etcd"));
-
-    private HostSurvey? Witness => Array.Find(Hosts, host => host is { IsInCluster: true, IsWorker: false } && host.Machines.Any());
+    public bool HasExternalEtcd => Options.ValueOf("--etcd") is not null || Hosts.Any(host => host.HasExternalEtcd);
 
     /// <summary>
     /// Most options are only for members, so workers get theirs from a command of their own. Fencing protects only if all have it.
@@ -46,6 +41,7 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
         return Options.IsOn("--fence") is { } isOn ? new(isOn ? "--fence" : "--fence=false") : new();
     }
 
+    /// <summary>True for each new host but the first of all, which begins the cluster.</summary>
     public bool Joins(HostSurvey host) => !host.IsInCluster && host != Order[0];
 
     /// <summary>Returns the release that the host has after the command, or null if it has none.</summary>
@@ -53,8 +49,9 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
 
     public bool GoesBack(HostSurvey host) => VersionOf(host) < host.Version;
 
+    /// <summary>Returns the archive to install on the host, or null if it has that one already or the command has no release.</summary>
     public (string Path, string Sum)? FindUpload(HostSurvey host) =>
-        Release?.FindArchive(host) is { } archive && archive.Sum != host["archive"] ? archive : null;
+        Release?.FindArchive(host) is { } archive && archive.Sum != host.InstalledArchive ? archive : null;
 
     /// <summary>Returns the ingress that the host has after the command. An invalid value gives none, and is reported elsewhere.</summary>
     public IngressConfig IngressOf(HostSurvey host)
@@ -62,8 +59,8 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
         var options = OptionsOf(host);
         var values = new Dictionary<string, string>
         {
-            ["ingress"] = options.IsOn("--ingress") is { } isOn ? $"{isOn}" : host.All("FLEET_INGRESS").LastOrDefault("false"),
-            ["ingress_ports"] = options.ValueOf("--ingress-ports") ?? host.All("FLEET_INGRESS_PORTS").LastOrDefault("80,443"),
+            ["ingress"] = options.IsOn("--ingress") is { } isOn ? $"{isOn}" : host.IngressSetting,
+            ["ingress_ports"] = options.ValueOf("--ingress-ports") ?? host.IngressPortsSetting,
         };
         try
         {
@@ -85,102 +82,10 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
 
     public Finding[] Examine() =>
     [
-        .. Hosts.SelectMany(FindFaults),
+        .. new HostRules(this).Examine(),
         .. Addresses.Examine(),
         .. new OptionRules(this).Examine(),
         .. new FirewallRules(this).Examine(),
         .. new PackageRules(this).Examine(),
     ];
-
-    private IEnumerable<Finding> FindFaults(HostSurvey host)
-    {
-        string?[] faults = [WhyNoProgram(host), WhyNotInCluster(host), .. host.All("obstacle")];
-        return faults.OfType<string>().Select(fault => new Finding(host, fault, IsFault: true));
-    }
-
-    private string? WhyNoProgram(HostSurvey host)
-    {
-        if (!host.Has("systemd"))
-        {
-            return "it does not run systemd: 'coreutil node' works without it";
-        }
-
-        var wanted = VersionOf(host);
-        if (GoesBack(host) && !MayDowngrade)
-        {
-            return $"it has coreutil {host.Version}, and {wanted} would be a downgrade: give --release a newer one, or add --downgrade";
-        }
-
-        if (wanted is null || wanted < _oldest)
-        {
-            return $"it needs coreutil {_oldest} or later: name the directory of such a release with --release";
-        }
-
-        if (Release is not null && host.Has("package"))
-        {
-            return "it has coreutil's Debian package: upgrade that with apt, and leave out --release";
-        }
-
-        return Release is not null && Release.FindArchive(host) is null
-            ? $"{Release.Location} lacks the archive for {host["processor"]}, or its checksum: see './build.sh package --arch'"
-            : null;
-    }
-
-    private string? WhyNotInCluster(HostSurvey host)
-    {
-        if (Hosts.TakeWhile(other => other != host).FirstOrDefault(other => other["id"] == host["id"]) is { } twin)
-        {
-            return $"it has the machine ID of {twin.Name}: name a host once, or give a copy its own /etc/machine-id and reboot it";
-        }
-
-        return host.IsInCluster ? WhyForeign(host) : WhyNoEntry(host);
-    }
-
-    /// <summary>A restored cluster has the CA of its original, so only its list tells the two apart.</summary>
-    private string? WhyForeign(HostSurvey host)
-    {
-        if (host["stage"] is "Left" or "Removed")
-        {
-            return "it was removed from its cluster: leave it out, or let it join with 'coreutil setup --join' and --force";
-        }
-
-        var first = Witness ?? Hosts.First(other => other.IsInCluster);
-        bool isUnlisted = Witness is not null && host != Witness && !Witness.Machines.Any(machine => host.HasId(machine.Id));
-        if (host["cluster"] != first["cluster"] || isUnlisted)
-        {
-            return $"it belongs to another cluster than {first.Name}: name the hosts of one cluster";
-        }
-
-        return (host.IsWorker, host.Has("ca-key")) switch
-        {
-            (true, true) => "it is a member: name it without --worker",
-            (false, false) => "it is a worker: name it with --worker",
-            _ => null,
-        };
-    }
-
-    private string? WhyNoEntry(HostSurvey host)
-    {
-        bool hasInviter = Hosts.Any(other => other is { IsInCluster: true, IsWorker: false });
-        if (!hasInviter && Hosts.Any(other => other.IsInCluster || other["stage"] == "Joining"))
-        {
-            return "a cluster exists, but none of these hosts is its member: name a member too";
-        }
-
-        if (Hosts.All(other => other.IsWorker))
-        {
-            return "a worker joins through a member: name one that answers";
-        }
-
-        if (host.Has("etcd-data") && host["stage"] != "Joining" && Options.ValueOf("--etcd") is null)
-        {
-            return "it has the data of an etcd that 'coreutil setup' has not made: run that there first, or move /var/lib/etcd away";
-        }
-
-        var former = Witness?.Machines.FirstOrDefault(machine => host.Addresses.Contains(machine.Address) && !host.HasId(machine.Id));
-        return former?.Id is { } id
-            ? $"the cluster has another machine at its address. If the host was reinstalled, run 'coreutil setup remove {id}' "
-                + $"on {Witness!.Name}"
-            : null;
-    }
 }

@@ -29,7 +29,7 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
 
     private IEnumerable<Step> ListSteps()
     {
-        if (_members.FirstOrDefault(host => host.Machines.Any() && plan.FindUpload(host) is not null) is { } keeper)
+        if (_members.FirstOrDefault(host => host.ReadsCluster && plan.FindUpload(host) is not null) is { } keeper)
         {
             yield return new(keeper, "back up the cluster", () => keeper.Host.CallAsync(["lasting", "back_up"], cancel));
         }
