@@ -75,7 +75,11 @@ public sealed class ProxyServer : IAsyncDisposable
             server._listeners.CloseUnused();
         }
 
-        await (server._ingress?.StartAsync() ?? Task.CompletedTask);
+        if (server._ingress is { } ingress)
+        {
+            await ingress.StartAsync();
+        }
+
         await server.DrainAsync(hasSuccessor: await server.ServeAsync(control, cancel), cancel);
     }
 

@@ -28,7 +28,10 @@ public sealed partial class ChangeBackups(string executable, Func<RegistrySnapsh
             await Task.Delay(Period, time, cancel);
             try
             {
-                await (readIfLeader() is { } registry && IsUnsaved(registry) ? SaveAsync(cancel) : Task.CompletedTask);
+                if (readIfLeader() is { } registry && IsUnsaved(registry))
+                {
+                    await SaveAsync(cancel);
+                }
             }
             catch (CloudInitException failure)
             {

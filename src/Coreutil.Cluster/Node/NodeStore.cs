@@ -41,7 +41,8 @@ public sealed class NodeStore : IAsyncDisposable
         {
             try
             {
-                await (Server?.Completion ?? new TaskCompletionSource().Task).WaitAsync(cancel);
+                var ended = Server?.Completion ?? new TaskCompletionSource().Task;
+                await ended.WaitAsync(cancel);
                 IsRemoved = true;
                 await DisposeAsync();
                 _running = await NewRefill().TrySucceedAsync(_member.ReadEtcdConfig(), cancel);

@@ -23,9 +23,13 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
         if (place.Kind == DataKind.Volume)
         {
             bool exists = await HasVolumeAsync(place, $"name={place.Name}", cancel);
-            string[] create = ["volume", "create", $"--label={Label}={previewId}", "--", place.Name];
-            await (exists ? Task.CompletedTask : useEngine().RunAsync(create, cancel));
-            return exists ? null : previewId;
+            if (exists)
+            {
+                return null;
+            }
+
+            await useEngine().RunAsync(["volume", "create", $"--label={Label}={previewId}", "--", place.Name], cancel);
+            return previewId;
         }
 
         string[] paths = PathsOf(place);
@@ -131,7 +135,11 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
             return false;
         }
 
-        await (leftovers.Length == 0 ? Task.CompletedTask : engine.RunAsync(["rm", "--force", .. leftovers], cancel));
+        if (leftovers.Length > 0)
+        {
+            await engine.RunAsync(["rm", "--force", .. leftovers], cancel);
+        }
+
         RefuseMounts(string.Concat(await engine.RunAsync(["volume", "inspect", "--format={{.Mountpoint}}", "--", name], cancel)));
         await engine.ForTransfer().RunAsync(["volume", "rm", "--", name], cancel);
         return true;

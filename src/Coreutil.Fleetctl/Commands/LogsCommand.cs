@@ -74,7 +74,11 @@ internal static class LogsCommand
 
             async Task<int> PrintOfClusterAsync(IFleetApi api)
             {
-                await (to is null ? Task.CompletedTask : new FleetdRevision(api).RequireAsync(Revisions.Release06, "--until", cancel));
+                if (to is not null)
+                {
+                    await new FleetdRevision(api).RequireAsync(Revisions.Release06, "--until", cancel);
+                }
+
                 string[] words = await ContainerPaths.ResolveAsync(api, parsed.GetRequiredValue(units), cancel);
                 var own = await app.FindAsync(api, parsed, cancel);
                 var logs = new UnitLogs(api, session.Context, own is null ? words : NamedIn(own, words), parsed.GetValue(machine) ?? "")

@@ -91,7 +91,15 @@ internal sealed class RebootCommand(FleetctlSession session)
         // A dry run that is not over has found the reboot that an earlier command began.
         status = status.IsOver ? await api.Operations.BeginAsync(request, cancel) : status;
         bool follows = !parsed.GetValue(_noBlock) && !parsed.GetValue(_dryRun);
-        await (follows ? FollowAsync(api, status.Id, machines, cancel) : Context.Out.WriteLineAsync(Advice));
+        if (follows)
+        {
+            await FollowAsync(api, status.Id, machines, cancel);
+        }
+        else
+        {
+            await Context.Out.WriteLineAsync(Advice);
+        }
+
         return ExitCode.Success;
     }
 

@@ -105,9 +105,14 @@ internal static class SecretCommand
         foreach (string name in values.Keys)
         {
             bool hasValue = secrets.Any(secret => secret.Name == name && secret.Version is not null);
-            await (failed.Contains(name)
-                ? context.Error.WriteLineAsync($"Secret {name} {(hasValue ? "keeps its old value" : "is not set")}.")
-                : context.Out.WriteLineAsync($"Secret {name} is set."));
+            if (failed.Contains(name))
+            {
+                await context.Error.WriteLineAsync($"Secret {name} {(hasValue ? "keeps its old value" : "is not set")}.");
+            }
+            else
+            {
+                await context.Out.WriteLineAsync($"Secret {name} is set.");
+            }
         }
 
         await SecretDeployCommand.WarnOfStaleAsync(context, secrets);

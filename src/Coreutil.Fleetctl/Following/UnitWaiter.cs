@@ -236,7 +236,11 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
             if (waited >= nextExplanation)
             {
                 nextExplanation = waited + _explanationPeriod;
-                await (state == "launched" && unit is not null ? RefuseLackOfDataAsync(unit, cancel) : Task.CompletedTask);
+                if (state == "launched" && unit is not null)
+                {
+                    await RefuseLackOfDataAsync(unit, cancel);
+                }
+
                 told = await ExplainAsync(name, state, told, cancel);
             }
 

@@ -145,7 +145,14 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             : OlderOperations.Follow(api.Operations, deployment, request);
         var end = _end = await follower.FollowAsync(read, cancel);
         await TellDataAsync(deployment, request, cancel);
-        await (hasFailed ? TellRestoreAsync(deployment, end, cancel) : AdmissionCheck.WarnAsync(context, end.Warnings));
+        if (hasFailed)
+        {
+            await TellRestoreAsync(deployment, end, cancel);
+        }
+        else
+        {
+            await AdmissionCheck.WarnAsync(context, end.Warnings);
+        }
 
         return hasFailed || end.Reason is null ? end.Phase : throw new FleetApiException(end.Reason.Text);
 

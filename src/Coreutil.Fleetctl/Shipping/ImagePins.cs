@@ -157,7 +157,9 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     {
         try
         {
-            var saved = await (build is null ? FindAsync(name, architectures, cancel) : BuildAsync(name, build, architectures, cancel));
+            var saved = build is null
+                ? await FindAsync(name, architectures, cancel)
+                : await BuildAsync(name, build, architectures, cancel);
 
             var sums = saved.Parts.Select(part => part.Sum);
             return (new(name) { Uploads = [.. sums], Architecture = saved.Configuration.Architecture }, saved.Configuration.Volumes);

@@ -102,10 +102,14 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         var (user, failure) = isUpdate
             ? await auth.UpdateUserAsync(change, context.RequestAborted)
             : await auth.CreateUserAsync(change, context.RequestAborted);
+        if (user is null)
+        {
+            await RefuseAsync(context, failure!);
+            return;
+        }
+
         bool isCreated = !isUpdate && change.Roles.IsDefaultOrEmpty;
-        await (user is null
-            ? RefuseAsync(context, failure!)
-            : Reply.JsonAsync(context, isCreated ? StatusCodes.Status201Created : StatusCodes.Status200OK, user.WriteTo));
+        await Reply.JsonAsync(context, isCreated ? StatusCodes.Status201Created : StatusCodes.Status200OK, user.WriteTo);
     }
 
     private Task ShowRoleAsync(HttpContext context, string name) => auth.Role(name) is { } role
@@ -127,9 +131,13 @@ internal sealed class AuthHandler(LocalMember member, AuthStore auth, AccessChec
         var (role, failure) = isUpdate
             ? await auth.UpdateRoleAsync(change!, context.RequestAborted)
             : (change, await auth.CreateRoleAsync(change!, context.RequestAborted));
-        await (failure is null
-            ? Reply.JsonAsync(context, isUpdate ? StatusCodes.Status200OK : StatusCodes.Status201Created, role!.WriteTo)
-            : RefuseAsync(context, failure));
+        if (failure is not null)
+        {
+            await RefuseAsync(context, failure);
+            return;
+        }
+
+        await Reply.JsonAsync(context, isUpdate ? StatusCodes.Status200OK : StatusCodes.Status201Created, role!.WriteTo);
     }
 
     private void WriteUsers(Utf8JsonWriter writer)

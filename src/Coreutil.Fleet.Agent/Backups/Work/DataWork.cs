@@ -51,7 +51,7 @@ public sealed class DataWork(string directory, TimeProvider time)
             {
                 Fault = fault?.Fault ?? DataFault.Other,
                 ExceedsPause = fault is { ExceedsPause: true },
-                Check = isOfProof ? new(error, IsDamaged: _care is { Result.IsDamaged: true }) : null,
+                Check = isOfProof ? new(error, IsDamaged: _care is { HasFoundDamage: true }) : null,
             };
         }
 
@@ -108,7 +108,12 @@ public sealed class DataWork(string directory, TimeProvider time)
             }
 
             var restoring = new Restoring(order, _restic, files) { Care = _care };
-            return await (task.Action == DataAction.Verify ? VerifyAsync(task, restoring, _restic) : restoring.RunAsync());
+            if (task.Action == DataAction.Verify)
+            {
+                return await VerifyAsync(task, restoring, _restic);
+            }
+
+            return await restoring.RunAsync();
         }
         finally
         {
@@ -125,7 +130,7 @@ public sealed class DataWork(string directory, TimeProvider time)
             var result = await restoring.RunAsync();
             return await restoring.Care.ProveAsync() is { } error ? result with { Warnings = [.. result.Warnings, error] } : result;
         }
-        catch (IOException failure) when (restoring.Care.Result is { IsDamaged: true } || IsListDamaged())
+        catch (IOException failure) when (restoring.Care.HasFoundDamage || IsListDamaged())
         {
             throw new IOException(await restoring.Care.ProveAsync() ?? failure.Message, failure);
         }

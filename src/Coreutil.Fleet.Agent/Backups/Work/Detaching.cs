@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Backups.Work;
 /// Removes from a download what still leads to the files of its source, such as the link to a database's log. A container needs none of
 /// this, because it reaches only its own mounts.
 /// </summary>
-/// <param name="entries">For each of the receiving unit's places, its part of the snapshot.</param>
+/// <param name="entries">For each volume or directory of the receiving unit, its part of the snapshot, or null.</param>
 internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileTools files)
 {
     private const int MostWarnings = 20;
@@ -17,12 +17,10 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
     /// <summary>These files only report on an earlier run. Any other text may be a file of settings.</summary>
     private static readonly string[] _reports = ["log", "*.log", "*.log.*", "*.err", "*.pid", "postmaster.opts", ".*_history"];
 
-    private readonly (string Old, string New)[] _places =
-    [
-        .. from place in order.Task.Data.Zip(order.Paths, entries)
-           from old in place.Third?.ListRoots() ?? []
-           select (old, place.First == place.Third!.Data ? old : DataPlace.Parse(place.First).HostPath ?? place.Second),
-    ];
+    private readonly RootChange[] _roots = [.. ListRootChanges(order, entries)];
+
+    /// <summary>The snapshot is of another unit that still has its data, which the copy must not reach.</summary>
+    private bool IsSourceInUse => order.Task.Copy is { HasData: true };
 
     /// <summary>Changes the downloaded tree of one entry, and returns the warnings.</summary>
     public async Task<string[]> RunAsync(ManifestEntry entry, string tree)
@@ -32,36 +30,61 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
             return [];
         }
 
-        var warnings = (await files.ListLinksAsync(tree)).Select(link => Redirect(root, tree, link.Name, link.Target)).ToList();
-        if (order.Task.Copy is { HasData: true } source)
+        var warnings = new List<string>();
+        foreach (var link in await files.ListLinksAsync(tree))
         {
-            await RemovePidFilesAsync(tree);
-            if (await FindSettingsAsync(tree) is [_, ..] found)
+            if (Redirect(root, tree, link.Name, link.Target) is { } warning)
             {
-                string names = string.Join(", ", found.Take(MostWarnings)) + (found.Length > MostWarnings ? " and others" : "");
-                string cause = $"a directory of {order.Task.Source} is named in {names} of {entry.Data}, so the copy could write there";
-                if (source.CopyStarts)
-                {
-                    throw new IOException($"{cause}: stop {order.Task.Unit}, restore again, and correct that before the start");
-                }
-
-                warnings.Insert(0, $"{cause}: correct that before the start");
+                warnings.Add(warning);
             }
         }
 
-        return [.. warnings.OfType<string>().Take(MostWarnings).Select(PlainText.Of)];
+        if (IsSourceInUse)
+        {
+            await RemovePidFilesAsync(tree);
+            if (await WarnOfSettingsAsync(entry, tree) is { } warning)
+            {
+                warnings.Insert(0, warning);
+            }
+        }
+
+        return [.. warnings.Take(MostWarnings).Select(PlainText.Of)];
+    }
+
+    /// <summary>Pairs each path by which the source has reached its data with the path that the receiving unit uses for it.</summary>
+    private static IEnumerable<RootChange> ListRootChanges(WorkOrder order, ManifestEntry?[] entries)
+    {
+        foreach (var (ownData, ownPath, entry) in order.Task.Data.Zip(order.Paths, entries))
+        {
+            if (entry is null)
+            {
+                continue;
+            }
+
+            bool isSameData = ownData == entry.Data;
+            string ownRoot = DataPlace.Parse(ownData).HostPath ?? ownPath;
+            foreach (string old in entry.ListRoots())
+            {
+                yield return new(old, isSameData ? old : ownRoot);
+            }
+        }
     }
 
     /// <summary>Lets a link lead to the copy's own directory, or else removes it. Returns a warning, or null.</summary>
+    /// <param name="root">The path that the tree had in the source.</param>
+    /// <param name="name">The path of the link within the tree.</param>
     private string? Redirect(string root, string tree, string name, string target)
     {
-        const string AnyTree = $"/{FileTools.SideName}";
-        bool staysInside = !target.StartsWith('/') && FileTools.IsIn(Omissions.Follow(AnyTree, name, target), AnyTree);
+        if (StaysInside(name, target))
+        {
+            return null;
+        }
+
         string old = Omissions.Follow(root, name, target);
-        string? own = _places.Where(place => FileTools.IsIn(old, place.Old)).Select(place => place.New + old[place.Old.Length..])
-            .FirstOrDefault();
-        bool isShared = own is null && order.Task.Copy is { HasData: true } && !Omissions.IsHarmless(old);
-        if (staysInside || (!isShared && (own ?? old) == old))
+        string? own = FindOwnPath(old);
+        bool leadsToOtherRoot = own is not null && own != old;
+        bool leadsToSource = own is null && IsSourceInUse && !Omissions.IsHarmless(old);
+        if (!leadsToOtherRoot && !leadsToSource)
         {
             return null;
         }
@@ -82,6 +105,40 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
         return null;
     }
 
+    /// <summary>True for a relative link that ends within its tree, wherever that tree lies.</summary>
+    private static bool StaysInside(string name, string target)
+    {
+        const string AnyTree = $"/{FileTools.SideName}";
+        return !target.StartsWith('/') && FileTools.IsIn(Omissions.Follow(AnyTree, name, target), AnyTree);
+    }
+
+    /// <summary>Returns where the receiving unit has this path of the source, or null if it is outside the restored data.</summary>
+    private string? FindOwnPath(string old)
+    {
+        var change = Array.Find(_roots, root => FileTools.IsIn(old, root.Old));
+        return change is null ? null : change.New + old[change.Old.Length..];
+    }
+
+    /// <summary>Returns null if no file of settings names a directory of the source.</summary>
+    /// <exception cref="IOException">There is such a file, and the copy would start before a user can correct it.</exception>
+    private async Task<string?> WarnOfSettingsAsync(ManifestEntry entry, string tree)
+    {
+        string[] found = await FindSettingsAsync(tree);
+        if (found.Length == 0)
+        {
+            return null;
+        }
+
+        string names = string.Join(", ", found.Take(MostWarnings)) + (found.Length > MostWarnings ? " and others" : "");
+        string cause = $"a directory of {order.Task.Source} is named in {names} of {entry.Data}, so the copy could write there";
+        if (order.Task.Copy is { CopyStarts: true })
+        {
+            throw new IOException($"{cause}: stop {order.Task.Unit}, restore again, and correct that before the start");
+        }
+
+        return $"{cause}: correct that before the start";
+    }
+
     /// <summary>A file that names a running process would keep the copy from starting, or let its stop end the source.</summary>
     private async Task RemovePidFilesAsync(string tree)
     {
@@ -100,13 +157,19 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
     /// <summary>Returns the text files that name a directory of the source outside of a comment. JSON may escape its slashes.</summary>
     private async Task<string[]> FindSettingsAsync(string tree)
     {
-        var left = _places.Where(place => place.Old != place.New).Select(place => Regex.Escape(place.Old));
-        string roots = string.Join('|', left).Replace("/", @"\\?/", StringComparison.Ordinal);
+        string[] ofSource = [.. _roots.Where(root => root.Old != root.New).Select(root => Regex.Escape(root.Old))];
+        if (ofSource.Length == 0)
+        {
+            return [];
+        }
+
+        // The line does not begin with # or ;, and the directory's name does not go on, as /srv/db does in /srv/db2.
+        string roots = string.Join('|', ofSource).Replace("/", @"\\?/", StringComparison.Ordinal);
         string pattern = $"^[[:space:]]*([^#;[:space:]].*)?({roots})([^[:alnum:]._-]|$)";
         try
         {
             string[] arguments = ["-rlIE", .. _reports.Select(name => $"--exclude={name}"), pattern, tree];
-            string[] found = roots.Length == 0 ? [] : (await files.RunAsync("grep", arguments)).Split('\n');
+            string[] found = (await files.RunAsync("grep", arguments)).Split('\n');
             return [.. found.Select(path => path.Replace($"{tree}/", "", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
         }
         catch (ToolException nothing) when (nothing.ExitCode == 1)
@@ -114,4 +177,7 @@ internal sealed class Detaching(WorkOrder order, ManifestEntry?[] entries, FileT
             return [];
         }
     }
+
+    /// <summary>A directory that was at the old path in the source, and is at the new one for the receiving unit.</summary>
+    private sealed record RootChange(string Old, string New);
 }

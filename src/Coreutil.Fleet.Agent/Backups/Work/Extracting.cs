@@ -51,7 +51,7 @@ internal sealed class Extracting(DataTask task, Restic restic, FileTools files)
         {
             return (await reader.ReadManifestAsync()).Entries;
         }
-        catch (IOException) when (repository.Errors.IsDamaged)
+        catch (IOException) when (repository.Errors.MentionsDamage)
         {
             return
             [

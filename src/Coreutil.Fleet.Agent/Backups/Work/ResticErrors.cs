@@ -17,7 +17,8 @@ internal sealed partial class ResticErrors
     /// <summary>The beginning of the name of a pack that the index has, but the store lacks.</summary>
     public string? MissingPack { get; private set; }
 
-    public bool IsDamaged { get => field || MissingPack is not null || CorruptFiles.Count > 0; private set; }
+    /// <summary>restic has said that a file of the repository is lost or changed, as opposed to a store that is out of reach.</summary>
+    public bool MentionsDamage { get => field || MissingPack is not null || CorruptFiles.Count > 0; private set; }
 
     public bool RefusesDeletion { get; private set; }
 
@@ -78,7 +79,7 @@ internal sealed partial class ResticErrors
         RetriesInVain |= (missing.Success || isRefusal) && line.Contains("retrying after", StringComparison.Ordinal);
         IsLocked |= line.Contains("already locked", StringComparison.Ordinal);
         IsFull |= Full().IsMatch(line);
-        IsDamaged |= OtherDamage().IsMatch(line);
+        MentionsDamage |= OtherDamage().IsMatch(line);
         return line.Length > 0 && !Summary().IsMatch(line);
     }
 

@@ -70,7 +70,11 @@ internal sealed class Restoring(WorkOrder order, Restic restic, FileTools files)
         if (_task.Action == DataAction.Check)
         {
             // A named snapshot comes from the move's first backup, which has checked the store.
-            await (_task.Snapshot is null && choice.Restic == restic ? Care.RequireWholeAsync(choice.Snapshot) : Task.CompletedTask);
+            if (_task.Snapshot is null && choice.Restic == restic)
+            {
+                await Care.RequireWholeAsync(choice.Snapshot);
+            }
+
             return await reader.ReadManifestAsync();
         }
 

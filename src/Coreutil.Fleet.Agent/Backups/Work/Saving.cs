@@ -84,7 +84,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
             return null;
         }
 
-        string? warning = Care.IsDamaged
+        string? warning = Care.NeedsRepair
             ? $"no snapshot expires while the repository is damaged: see {Hint.Of("data list", _task.Unit)}"
             : await restic.ExpireAsync(_task.Keep, _task.LongestGap, _task.Options.Expires);
         return warning is not null && _task.Options.Expires ? throw new IOException(warning) : warning;
@@ -195,7 +195,12 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
         await File.WriteAllBytesAsync(Path.Combine(directory, Manifest.FileName), json, cancel);
 
         // The target of a move reads all of the final backup.
-        return await (_task.Action == DataAction.FinalBackup ? SaveAsync() : Care.SaveAsync(SaveOrMakeRoomAsync, _task.Options));
+        if (_task.Action == DataAction.FinalBackup)
+        {
+            return await SaveAsync();
+        }
+
+        return await Care.SaveAsync(SaveOrMakeRoomAsync, _task.Options);
 
         Task<DataSnapshot> SaveAsync() => restic.SaveAsync(
             WithFacts(planned, tallies), directory, paths.Prepend(Manifest.FileName), isExact || _task.Options.Repairs, isLive: !isExact);
@@ -206,7 +211,7 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
             {
                 return await SaveAsync();
             }
-            catch (IOException) when (!Care.IsDamaged && restic.IsFull)
+            catch (IOException) when (!Care.NeedsRepair && restic.IsFull)
             {
                 // A full store would otherwise stay full. The prune also removes what this attempt has written.
                 await restic.ExpireAsync(_task.Keep, _task.LongestGap, _task.Options.Expires);

@@ -7,20 +7,28 @@ namespace Coreutil.Fleet.Backups.Work;
 /// Checks and repairs an opened repository. restic uploads nothing that its index lists, so after the store has lost one file, each
 /// later snapshot would lack it too.
 /// </summary>
-/// <param name="isDamaged">An earlier check has found damage.</param>
+/// <param name="hadDamage">The check of an earlier task has found damage, and none has proved the repository since.</param>
 /// <param name="repair">The command that repairs this repository, for the errors.</param>
-public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
+public sealed class StoreCare(Restic restic, bool hadDamage, string repair)
 {
     private const string Structure = "--with-cache";
     private const string Sample = "--read-data-subset=100M";
     private const string AllData = "--read-data";
     private const int MostNamed = 10;
 
-    /// <summary>Null until a check has failed, or has proved the repository.</summary>
+    /// <summary>What this task has found out. Null until a check has failed, or has proved the repository.</summary>
     public StoreCheck? Result { get; private set; }
 
-    /// <summary>Nothing may expire then, because the oldest snapshot may be the only whole one.</summary>
-    public bool IsDamaged => Result is { IsDamaged: true } || (isDamaged && Result is not { Error: null });
+    /// <summary>A check of this task has found damage.</summary>
+    public bool HasFoundDamage => Result is { IsDamaged: true };
+
+    /// <summary>
+    /// The repository has new damage, or old damage that no check has seen mended. No snapshot may expire then, because the oldest one
+    /// may be the only whole one.
+    /// </summary>
+    public bool NeedsRepair => HasFoundDamage || (hadDamage && !HasPassedCheck);
+
+    private bool HasPassedCheck => Result is { Error: null };
 
     private DataSnapshot? LastSnapshot { get; init; }
 
@@ -30,7 +38,7 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
     /// <summary>Reads a sample of the data, or all of it after damage. Returns the error, or null.</summary>
     public async Task<string?> ProveAsync()
     {
-        Result = await CheckAsync(IsDamaged ? AllData : Sample);
+        Result = await CheckAsync(NeedsRepair ? AllData : Sample);
         if (Result.Error is null && restic.FindLoss(LastSnapshot) is { } loss)
         {
             Result = new($"{loss}: find out what deletes files there, and run '{repair}'", IsDamaged: true);
@@ -49,7 +57,15 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
         }
 
         var saved = await NotingDamageAsync(upload);
-        await (options.Repairs ? FinishRepairAsync(options.ForgetsDamaged) : RequireWholeAsync(saved));
+        if (options.Repairs)
+        {
+            await FinishRepairAsync(options.ForgetsDamaged);
+        }
+        else
+        {
+            await RequireWholeAsync(saved);
+        }
+
         return saved;
     }
 
@@ -57,18 +73,19 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
     internal async Task RequireWholeAsync(DataSnapshot snapshot)
     {
         var check = await CheckAsync(Structure);
-        if (check.Error is null && !isDamaged)
+        if (check.Error is null && !hadDamage)
         {
             return;
         }
 
-        // The recorded damage has the better advice, because its check has read the data.
-        Result = check.IsDamaged && !isDamaged ? check : null;
+        // Only new damage is reported. The record of old damage has the better advice, because its check has read the data.
+        bool isNewDamage = check.IsDamaged && !hadDamage;
+        Result = isNewDamage ? check : null;
         try
         {
             await restic.ReadThroughAsync(snapshot);
         }
-        catch (IOException failure) when (restic.Errors.IsDamaged)
+        catch (IOException failure) when (restic.Errors.MentionsDamage)
         {
             throw new IOException($"the snapshot {snapshot.Id} cannot be restored, because {Describe(failure.Message)}", failure);
         }
@@ -81,14 +98,17 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
         {
             return await work();
         }
-        catch (IOException failure) when (restic.Errors.IsDamaged && Result is null)
+        catch (IOException failure) when (restic.Errors.MentionsDamage && Result is null)
         {
             Result = new(Describe(failure.Message), IsDamaged: true);
             throw new IOException(Result.Error, failure);
         }
     }
 
-    /// <summary>Only a fault is confirmed under the lock, which keeps out the prune of another machine, but also its backups.</summary>
+    /// <summary>
+    /// Checks without restic's lock first, because the lock would hold up the backups of other machines. Their prune can look like
+    /// damage then, so a failed check is repeated under the lock.
+    /// </summary>
     private async Task<StoreCheck> CheckAsync(string extent)
     {
         string? error = await restic.TryAsync("check", extent, "--no-lock");
@@ -102,7 +122,7 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
             return new();
         }
 
-        return restic.Errors.IsDamaged
+        return restic.Errors.MentionsDamage
             ? new(Describe(error), IsDamaged: true)
             : new($"cannot check the repository {restic.Access.Name} ({error}): check the secret {restic.Access.Secret} and its store");
     }
@@ -120,16 +140,26 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
         return $"{repository} {cause}: run '{repair}'";
     }
 
-    /// <summary>The new snapshot has brought back each lost file that the machine still has.</summary>
+    /// <summary>
+    /// Checks all data after the new snapshot, which has brought back each lost file that the machine still has. Earlier snapshots
+    /// that need other lost files are named, or forgotten if the user has allowed that.
+    /// </summary>
     private async Task FinishRepairAsync(bool forgetsDamaged)
     {
         Result = await CheckAsync(AllData);
-        var damaged = Result.IsDamaged && restic.Errors.CorruptFiles.Count == 0 ? await FindDamagedAsync(restic.All!) : [];
+
+        // A changed file must be moved away first, as the error says. Only a lost one shows which snapshots are incomplete.
+        bool hasLostFiles = HasFoundDamage && restic.Errors.CorruptFiles.Count == 0;
+        var damaged = hasLostFiles ? await FindDamagedAsync(restic.All!) : [];
         string[] own = [.. damaged.Where(restic.Owner.Owns).Select(snapshot => snapshot.Id)];
         if (forgetsDamaged && own.Length > 0)
         {
-            string? refusal = await restic.ForgetAsync(own);
-            await (refusal is null ? FinishRepairAsync(forgetsDamaged: false) : throw new IOException($"the snapshots stay: {refusal}"));
+            if (await restic.ForgetAsync(own) is { } refusal)
+            {
+                throw new IOException($"the snapshots stay: {refusal}");
+            }
+
+            await FinishRepairAsync(forgetsDamaged: false);
             return;
         }
 
@@ -156,7 +186,7 @@ public sealed class StoreCare(Restic restic, bool isDamaged, string repair)
             return [];
         }
 
-        if (!restic.Errors.IsDamaged)
+        if (!restic.Errors.MentionsDamage)
         {
             throw new IOException(error);
         }

@@ -168,8 +168,14 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         // After a halt, units may still have these values.
         foreach (var first in phase == OperationPhase.Halted ? [] : plan.NewSecrets ?? [])
         {
-            bool isDone = phase == OperationPhase.Done;
-            await (isDone ? registry.SetCurrentSecretAsync(first, cancel) : registry.RemoveSecretAsync(first.Name, cancel));
+            if (phase == OperationPhase.Done)
+            {
+                await registry.SetCurrentSecretAsync(first, cancel);
+            }
+            else
+            {
+                await registry.RemoveSecretAsync(first.Name, cancel);
+            }
         }
 
         foreach (var step in plan.Steps.Where(step => state.Jobs.ContainsKey(step.Unit)))
