@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Coreutil.Fleet;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Engine.Previews;
 using Coreutil.Fleet.Machines;

@@ -612,33 +612,36 @@ public sealed partial class FleetApiTests : IAsyncLifetime
     private FleetApi NewApi(
         string machineId, MemoryUnitManager manager, int tokenLimit = 2, Func<string, string?>? findFailure = null,
         Func<string, CancellationToken, Task<bool>>? restart = null) => new(
-        new(
-            _machine.Registry,
-            new(_machine.Registry, tokenLimit),
-            new(_machine.Registry, tokenLimit: 2, _machine.Log),
-            new(_machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
-            new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
-            new(
+        new FleetApiParts
+        {
+            Registry = _machine.Registry,
+            Reads = new(_machine.Registry, tokenLimit),
+            Units = new(_machine.Registry, tokenLimit: 2, _machine.Log),
+            Local = new(
+                _machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
+            Placement = new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
+            Exec = new(
                 _machine.Registry, new(Workloads, manager, _machine.Containers, _machine.Time), new(_ => _endpoint, _machine.Time),
                 _forwarder, machineId, _machine.Time),
-            new(_machine.Registry, new(Workloads, machineId, TimeProvider.System), _forwarder, machineId, _machine.Time)
+            Usage = new(_machine.Registry, new(Workloads, machineId, TimeProvider.System), _forwarder, machineId, _machine.Time)
             {
                 ReadDisks = () => [],
                 Traffic = new(),
             },
-            new(_machine.Registry, new(() => null), _forwarder, machineId, _machine.Time),
-            new(
+            DataFiles = new(_machine.Registry, new(() => null), _forwarder, machineId, _machine.Time),
+            Overview = new(
                 _machine.Registry, new(_ => Task.FromResult(EtcdHealth.Of([])), _machine.Time),
                 _ => Task.FromResult(_isAvailable), _machine.Time),
-            new(),
-            new(_machine.Registry, _machine.Keys, _machine.Layout, _machine.Time, _machine.Log),
-            Key: null,
-            new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout),
-            NoFiles(),
-            new(NoFiles(), own: null, () => Task.FromResult<RegistrySnapshot?>(null)),
-            new(() => _machine.Registry.Snapshot, images: null!, _forwarder, machineId, _ => true),
-            NewAlertSetup(),
-            NewLocalSurvey(machineId)),
+            Metrics = new(),
+            Changes = new(_machine.Registry, _machine.Keys, _machine.Layout, _machine.Time, _machine.Log),
+            Key = null,
+            Given = new(_machine.Registry, new StoredSecrets(keys: null, _machine.Registry), _machine.Keys, _machine.Layout),
+            Uploads = NoFiles(),
+            Files = new(NoFiles(), own: null, () => Task.FromResult<RegistrySnapshot?>(null)),
+            Images = new(() => _machine.Registry.Snapshot, images: null!, _forwarder, machineId, _ => true),
+            Alerts = NewAlertSetup(),
+            LocalSurvey = NewLocalSurvey(machineId),
+        },
         _ => Task.FromResult(_isAvailable),
         _machine.Log);
 
