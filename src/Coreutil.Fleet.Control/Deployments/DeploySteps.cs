@@ -71,7 +71,8 @@ public static class DeploySteps
         }
 
         state = state with { Handovers = ClusterState.HandoversOf(steps) };
-        if (Forecast.FindLoss(state, state with { Jobs = WithoutRenamed(jobs.ToImmutable(), overrides) }) is { } loss)
+        var planned = state with { Jobs = WithoutRenamed(jobs.ToImmutable(), overrides) };
+        if (Forecast.FindLoss(state, planned, overrides.Removed) is { } loss)
         {
             return ([], loss);
         }
@@ -84,7 +85,7 @@ public static class DeploySteps
         var preferred = StepStages.Sort(steps, jobs)
             .ThenBy(step => step.Machine is null)
             .ThenBy(step => !Readiness.IsDown(state, new(step.Unit, step.Machine)));
-        return new StepOrder(state, jobs, maxUnavailable).Find(preferred);
+        return new StepOrder(state, jobs, overrides.Removed, maxUnavailable).Find(preferred);
     }
 
     /// <summary>

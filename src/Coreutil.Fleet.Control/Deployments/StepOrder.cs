@@ -10,7 +10,9 @@ namespace Coreutil.Fleet.Deployments;
 /// instances of a service together. The order differs from the preferred one only where a step needs a later one first.
 /// </summary>
 /// <param name="planned">The jobs with their new files.</param>
-internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, Job> planned, int maxUnavailable)
+/// <param name="removed">The units that go after the last step.</param>
+internal sealed class StepOrder(
+    ClusterState state, IReadOnlyDictionary<string, Job> planned, IReadOnlySet<string> removed, int maxUnavailable)
 {
     private readonly StopRule _rule = new(state);
     private readonly StepForecast _forecast = new(state);
@@ -71,7 +73,7 @@ internal sealed class StepOrder(ClusterState state, IReadOnlyDictionary<string, 
         if ((effect.Loss ?? _rule.WhyNever(effect.Stops, maxUnavailable)) is { } obstacle)
         {
             _forecast.Undo(effect);
-            _obstacles[step] = obstacle;
+            _obstacles[step] = obstacle + Forecast.AdviseRemoval(effect.Homeless.Select(one => one.Unit).FirstOrDefault(), removed);
             return false;
         }
 

@@ -22,8 +22,13 @@ internal static class Forecast
     public static bool IsExcludedByFile(Job job, MachineState machine) =>
         Placement.ChoosesOthers(job, machine) || !job.Requirements.IsMetBy(machine.Id);
 
+    /// <summary>Continues a refusal if its unit is one that the deployment removes. Such a unit keeps its old file until the end.</summary>
+    public static string AdviseRemoval(string? unit, IReadOnlySet<string>? removed) =>
+        unit is not null && removed?.Contains(unit) == true ? $". It would be removed only at the end, so destroy {unit} first" : "";
+
     /// <summary>Describes the first loss, or returns null.</summary>
-    public static string? FindLoss(ClusterState present, ClusterState planned)
+    /// <param name="removed">The units that a deployment removes at its end.</param>
+    public static string? FindLoss(ClusterState present, ClusterState planned, IReadOnlySet<string>? removed = null)
     {
         // A destroyed unit that still stops only delays a new one of its name.
         planned = planned with { States = planned.States.RemoveRange(planned.States.Keys.Where(unit => !present.Jobs.ContainsKey(unit))) };
@@ -43,7 +48,8 @@ internal static class Forecast
                 { IsGlobal: true } when Placement.ChoosesOthers(job, machine) => null,
                 { IsGlobal: true } => $"{job.Name} would lose Machine({machine.Id}): {obstacle}",
                 { Requirements.IsSticky: true } => DescribeStickyMisfit(job, machine, obstacle),
-                { TargetMachine: null } => $"{job.Name} would have no machine: {DescribeObstacles(job, obstacle)}",
+                { TargetMachine: null } =>
+                    $"{job.Name} would have no machine: {DescribeObstacles(job, obstacle)}{AdviseRemoval(job.Name, removed)}",
                 _ => null,
             }
             where loss is not null

@@ -94,6 +94,11 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
             return orders.For("destroy", unit);
         }
 
+        if (error.Has($"so destroy {unit.Name} first"))
+        {
+            return orders.For("destroy", unit);
+        }
+
         // Pruning comes last, so instances that the user has added on all machines leave none for a unit that conflicts with them.
         if (app.Files.All(file => file.Tag != unit.Tag) && error.Has($"conflict with locally-scheduled Unit({unit.Name})"))
         {

@@ -25,7 +25,7 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
             foreach (var volume in volumes.Where(place => HasPrefix(place.Name) && records.Find(place) is null))
             {
                 var plain = new DataPlace(DataKind.Volume, volume.Name[prefix.Length..]);
-                if (records.Find(plain)?.Uses.FirstOrDefault(use => use.App == app || (hasAdopted && use.App is null)) is { } former)
+                if (records.Find(plain)?.Uses.FirstOrDefault(use => IsOfApp(use.App, use.Unit)) is { } former)
                 {
                     string text = $"{job.Name} gets the empty {volume}, and not {plain} of {former.Unit}: for that data, "
                         + $"destroy {job.Name}, deploy its file as {former.Unit} with --adopt, and rename it afterwards";
@@ -44,6 +44,12 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
                 }
             }
         }
+
+        // A unit that was destroyed and then started by hand has lost its application, but the history still knows it.
+        bool IsOfApp(string? owner, string unit) => owner == app || (owner is null && (hasAdopted || WasDeployedByApp(unit)));
+
+        bool WasDeployedByApp(string unit) => outcome.Proposal.Before.Deployments.Values
+            .Any(deployment => deployment.Plan.App == app && deployment.Plan.Files?.ContainsKey(unit) == true);
 
         string? FindUser(DataPlace volume) => records.Find(volume)?.Uses.FirstOrDefault(use => use.App == app)?.Unit;
 

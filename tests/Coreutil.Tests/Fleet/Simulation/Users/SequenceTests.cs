@@ -304,6 +304,43 @@ public sealed class SequenceTests : IDisposable
         Assert.Equal("db/m1/db", _fleet.Running);
     }
 
+    [Fact]
+    public void A_volume_is_named_although_its_unit_was_started_by_hand_since_the_application_had_it()
+    {
+        string database = _fleet.Write("db.container", ContainerText("db", "data"));
+        Type($"deploy {database}");
+        _fleet.Write("db.container", ContainerText("db2", "data"));
+        Type($"deploy --app shop --adopt {database}", "destroy --app shop", $"start {database}");
+
+        string output = _fleet.Type($"deploy --app shop --adopt {_fleet.Write("pg.container", ContainerText("db", "data"))}");
+
+        output.Says("shop-pg.service gets the empty volume:shop-data, and not volume:data of db.service");
+    }
+
+    [Fact]
+    public void A_rename_to_a_unit_that_exists_says_to_destroy_that_first_and_the_advice_works()
+    {
+        Type(Deploy(("db", Database()), ("pg", Database(directory: "old"))));
+
+        _fleet.Expect(1, Deploy(("pg", Database()))).Says("To rename shop-db.service, destroy shop-pg.service first");
+        Type("destroy shop-pg", Deploy(("pg", Database())));
+
+        Assert.Equal(("shop-pg.service", "db"), (_fleet.Data.Uses[^1].Unit, Path.GetFileName(_fleet.Data.Uses[^1].Data)));
+    }
+
+    [Fact]
+    public void A_surplus_instance_that_would_lose_its_machine_is_named_and_the_advice_works()
+    {
+        var peer = ("peer", Text("peer"));
+        Type(Deploy(peer, ("web@", Text("v1", "MachineOf=peer.service\nInstances=2"))));
+        string release = Deploy(peer, ("web@", Text("v2", "Conflicts=%p@*\nInstances=1")));
+
+        _fleet.Expect(1, release).Says("It would be removed only at the end, so destroy shop-web@2.service first");
+        Type("destroy shop-web@2", release);
+
+        Assert.Equal("shop-peer=peer shop-web@1=v2", _fleet.Programs());
+    }
+
     private static string Database(string more = "", string directory = "db") =>
         Text("db", $"Sticky=true\n{more}", $"StateDirectory={directory}\n");
 
