@@ -38,13 +38,16 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
             return await StartAsIsAsync(config, file, cancel);
         }
 
-        if (await TrySucceedAsync(config, cancel) is { } successor)
+        // First case: the disk has gone back to a member that an earlier refill has replaced.
+        if (await TryStartSuccessorAsync(config, cancel) is { } successor)
         {
             return successor;
         }
 
-        bool isRemoved = RemovedMember.HasRunIn(config);
-        if (!isRemoved && EtcdServer.FindKnownDamage(config) is { } known && await TryRefillAsync(config, known, cancel) is { } refilled)
+        // Second case: an earlier run has recorded a loss. If no refill is possible now, the member can still start. It then does not
+        // vote, and a new leader sends it the entries.
+        string? recordedLoss = RemovedMember.HasRunIn(config) ? null : EtcdServer.FindKnownDamage(config);
+        if (recordedLoss is not null && await TryRefillAsync(config, recordedLoss, cancel) is { } refilled)
         {
             return refilled;
         }
@@ -57,6 +60,7 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
         }
         catch (EtcdStartException failure) when (failure.Damage is not null || failure.HasNoPlace)
         {
+            // Third case: the data is unreadable or missing, so only a refill can start the member.
             string damage = failure.Damage ?? NoData;
             try
             {
@@ -73,7 +77,7 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
     /// Returns a new member if the data is that of a removed one, although the machine has got a later one. That happens when a disk goes
     /// back to a time before a refill. Returns null otherwise.
     /// </summary>
-    public async Task<EtcdServer?> TrySucceedAsync(EtcdConfig config, CancellationToken cancel)
+    public async Task<EtcdServer?> TryStartSuccessorAsync(EtcdConfig config, CancellationToken cancel)
     {
         if (others.Length == 0 || !RemovedMember.HasRunIn(config))
         {
@@ -117,7 +121,7 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
         + $"but now {obstacle.Message}. Start the missing members, or run 'coreutil {applet} restore' if most of them are lost for good",
         obstacle);
 
-    /// <summary>A member that knows of its loss can also start as it is. It does not vote, and a new leader sends it the entries.</summary>
+    /// <summary>Returns null if the other members do not allow a refill at present.</summary>
     private async Task<EtcdServer?> TryRefillAsync(EtcdConfig config, string damage, CancellationToken cancel)
     {
         try
@@ -181,7 +185,10 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
         var (keys, api) = (new KeysApi(http), new MembersApi(http));
         var members = await api.ListAsync(cancel);
         var old = members.FirstOrDefault(IsHere);
-        if (old is { Name: "" } && !EtcdServer.HasRunIn(config))
+
+        // A member gets its name at its first start. So an interrupted refill has added this one, and only its start is left.
+        bool isAddedAlready = old is { Name: "" } && !EtcdServer.HasRunIn(config);
+        if (isAddedAlready)
         {
             return members;
         }
@@ -193,7 +200,8 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
         await keys.SetAsync(_paths.Refill(own.Id), note, new(_noteLife), cancel);
         if (old is not null)
         {
-            // The members revoke the key of a machine whose entry names a removed member.
+            // The members revoke the key of a machine whose entry names a removed member, so the ID goes first. The new member writes
+            // its own ID there when it runs (MemberRules).
             if (!await new RosterStore(keys, _paths).TryReplaceAsync(own, own with { MemberId = null }, cancel))
             {
                 throw new JoinException("another command is changing this machine");

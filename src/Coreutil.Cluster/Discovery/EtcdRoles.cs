@@ -77,7 +77,7 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
             await RunMemberAsync(config, await refill.StartAsync(config, cancel), cancel);
         }
 
-        while (await refill.TrySucceedAsync(config, cancel) is { } successor)
+        while (await refill.TryStartSuccessorAsync(config, cancel) is { } successor)
         {
             await RunMemberAsync(config, successor, cancel);
         }

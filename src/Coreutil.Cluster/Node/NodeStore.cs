@@ -45,7 +45,7 @@ public sealed class NodeStore : IAsyncDisposable
                 await ended.WaitAsync(cancel);
                 IsRemoved = true;
                 await DisposeAsync();
-                _running = await NewRefill().TrySucceedAsync(_member.ReadEtcdConfig(), cancel);
+                _running = await NewRefill().TryStartSuccessorAsync(_member.ReadEtcdConfig(), cancel);
                 if (_running is null)
                 {
                     return;

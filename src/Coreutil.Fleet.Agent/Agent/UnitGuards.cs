@@ -5,23 +5,30 @@ using Coreutil.Units;
 
 namespace Coreutil.Fleet.Agent;
 
-/// <summary>Keeps the <see cref="StartGuard"/> in the loaded files, and takes over the units that it has refused.</summary>
+/// <summary>
+/// The agent's side of the <see cref="StartGuard"/>. That is a command in the loaded file of each strict service, which fails a start if
+/// the service's data directory has vanished. This class adds the command, and lets a refused unit start again when its data is back.
+/// </summary>
 public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnits units)
 {
     /// <summary>The units whose last start was refused, as of this pass.</summary>
     public string[] Held { get; private set; } = [];
 
     /// <summary>
-    /// Call it before the tasks of a pass are planned. A refused unit is owed a start, which waits for the data like any other. A job is
-    /// not, because its run has failed.
+    /// Finds the refused units, and deletes the guards that are no longer needed. Call it before the tasks of a pass are planned.
     /// </summary>
     /// <exception cref="IOException">A record cannot be written.</exception>
     public void Follow(Assignment orders)
     {
         var current = units.Current;
         Held = [.. current.Where(unit => unit.Value.NeedsGuard && guard.IsHeld(unit.Key)).Select(unit => unit.Key)];
-        units.Interrupt(Held.Where(name => current[name] is { IsStarted: true, Application.IsJob: false }).ToArray());
-        guard.Keep([.. current.Keys, .. orders.Units.Select(unit => unit.Name)], [.. orders.Copies]);
+
+        // The agent starts an interrupted unit again, and that start waits for the data like any other. A job's run has failed instead.
+        string[] owedStart = [.. Held.Where(name => current[name] is { IsStarted: true, Application.IsJob: false })];
+        units.Interrupt(owedStart);
+
+        HashSet<string> presentOrComing = [.. current.Keys, .. orders.Units.Select(unit => unit.Name)];
+        guard.RemoveAllExcept(presentOrComing, [.. orders.Copies]);
     }
 
     /// <summary>Call it when a held unit has its data again. The refused starts may have used up its start limit.</summary>
@@ -43,7 +50,10 @@ public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnit
         return LoadedText.WithGuard(loaded, guard.CommandOf(name));
     }
 
-    /// <summary>Returns a task for each file that an earlier release has loaded, or a program at another path.</summary>
+    /// <summary>
+    /// Returns a task for each loaded file without the right guard. An earlier release has loaded it without one, or coreutil has moved
+    /// to another path since.
+    /// </summary>
     /// <param name="replaced">The units that got a new file since the last read.</param>
     public AgentTask[] Plan(IReadOnlySet<string> replaced) =>
     [
@@ -53,10 +63,12 @@ public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnit
            select new AgentTask.Guard(unit.Key, "its file lacks the guard for its data"),
     ];
 
+    /// <summary>Carries out such a task: it loads the unit's file again, with the guard. The unit keeps running.</summary>
     public async Task AddAsync(string name, CancellationToken cancel)
     {
         if ((await manager.ReadLoadedUnitsAsync(cancel)).TryGetValue(name, out string? loaded))
         {
+            // The bar is another addition to the file, which keeps a stopped unit from starting. It must stay at the end.
             string guarded = Complete(name, StartBar.RemoveFrom(loaded));
             await manager.LoadAsync(name, StartBar.IsIn(loaded) ? StartBar.AddTo(guarded) : guarded, cancel);
         }

@@ -59,7 +59,7 @@ public sealed class StartGuard(string directory, string program)
     public void CreateFolder(string unit) => Directory.CreateDirectory(FolderOf(unit));
 
     /// <summary>Removes the guards of other copies, and the folders of other units. Only the agent's loop calls it.</summary>
-    public void Keep(HashSet<string> units, HashSet<RecordedCopy> copies)
+    public void RemoveAllExcept(HashSet<string> units, HashSet<RecordedCopy> copies)
     {
         if (_copies?.SetEquals(copies) == true && _units.SetEquals(units))
         {

@@ -44,6 +44,7 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
     }
 
     /// <summary>Calls a function of host-steps.sh as root. Its messages appear behind the host's name.</summary>
+    /// <param name="token">The function gets it as NODE_TOKEN, so that no command line shows it.</param>
     /// <inheritdoc cref="RootShell.CallAsync"/>
     public Task<string[]> CallAsync(string[] call, CancellationToken cancel, string token = "") => Shell.CallAsync(call, token, cancel);
 

@@ -19,7 +19,7 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
 
         var config = await readConfig(plain.Host, settings.TypedUser, cancel);
         var configured = plain with { User = settings.TypedUser ?? config.User ?? plain.User, Port = settings.TypedPort ?? config.Port };
-        var (login, fallback) = await AddKnownHostsAsync(configured, plain, settings, config, cancel);
+        var (login, fallback) = await CompleteBothAsync(configured, plain, settings, config, cancel);
         return settings with { Bastion = login, Fallback = fallback };
     }
 
@@ -32,21 +32,26 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
     public async Task<(SshLogin Login, SshLogin? Fallback)> ForMachineAsync(
         SshSettings settings, IEnumerable<SshSettings> choices, string host, int? port, CancellationToken cancel)
     {
+        // The user@ of a tunnel is not typed for the machines. Only --ssh-username is, which Username has.
         var plain = new SshLogin(settings.Username ?? SshSettings.DefaultUser, host, port ?? SshSettings.DefaultPort);
         var config = await readConfig(host, settings.Username, cancel);
         var configured = plain with { User = settings.Username ?? config.User ?? plain.User, Port = port ?? config.Port };
         if (configured == plain && settings.Tunnel.Length > 0)
         {
             var (twin, ofTunnel) = await FindTwinAsync(settings, choices, host, cancel);
+
+            // A port that is typed for the tunnel has never applied to the machines, so they inherit only a configured one.
+            int inheritedPort = twin.TypedPort is null ? twin.Bastion.Port : plain.Port;
+            bool twinHasOtherKeys = ofTunnel.IdentityFiles.Except(config.IdentityFiles).Any();
             configured = plain with
             {
                 User = settings.Username ?? config.User ?? twin.Bastion.User,
-                Port = port ?? (twin.TypedPort is null ? twin.Bastion.Port : plain.Port),
-                IdentityFiles = ofTunnel.IdentityFiles.Except(config.IdentityFiles).Any() ? ofTunnel.IdentityFiles : plain.IdentityFiles,
+                Port = port ?? inheritedPort,
+                IdentityFiles = twinHasOtherKeys ? ofTunnel.IdentityFiles : plain.IdentityFiles,
             };
         }
 
-        return await AddKnownHostsAsync(configured, plain, settings, config, cancel);
+        return await CompleteBothAsync(configured, plain, settings, config, cancel);
     }
 
     private async Task<(SshSettings Settings, OpenSshConfig Config)> FindTwinAsync(
@@ -64,28 +69,43 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
         return (chosen, await readConfig(chosen.Bastion.Host, chosen.TypedUser, cancel));
     }
 
-    private async Task<(SshLogin, SshLogin?)> AddKnownHostsAsync(
+    /// <summary>Returns the configured login, and the plain one of 0.6.0 as its fallback if the two differ.</summary>
+    private async Task<(SshLogin, SshLogin?)> CompleteBothAsync(
         SshLogin configured, SshLogin plain, SshSettings settings, OpenSshConfig config, CancellationToken cancel)
     {
-        var login = await AddKnownHostsAsync(configured, settings, config, cancel);
-        return (login, configured == plain ? null : await AddKnownHostsAsync(plain, settings, config, cancel));
+        var login = await AddKnownHostsAsync(AddOptions(configured, settings, config), settings, config, cancel);
+        if (configured == plain)
+        {
+            return (login, null);
+        }
+
+        return (login, await AddKnownHostsAsync(AddOptions(plain, settings, config), settings, config, cancel));
     }
 
-    /// <summary>If fleetctl's own file has the host, or the user has named a file, that file decides alone.</summary>
+    /// <summary>Notes the options of the configuration that change how fleetctl must call ssh.</summary>
+    private static SshLogin AddOptions(SshLogin login, SshSettings settings, OpenSshConfig config) => login with
+    {
+        HasRemoteCommand = config["remotecommand"] is not null,
+        IsShared = config["controlpath"] is not null,
+        HasJumpHost = (config["proxyjump"] ?? config["proxycommand"]) is not null,
+        AcceptsNewKey = !settings.HasTypedKnownHosts && config["stricthostkeychecking"] is "accept-new" or "false",
+    };
+
+    /// <summary>
+    /// Chooses the files with the host's key. If fleetctl's own file has the host, or the user has named a file, that file decides alone.
+    /// <para>
+    /// Upstream fleetctl asks for a host's ECDSA key first, and can share its file with us. So we do the same, unless the host is known
+    /// only by keys of other types, which would then not match.
+    /// </para>
+    /// </summary>
     private async Task<SshLogin> AddKnownHostsAsync(SshLogin login, SshSettings settings, OpenSshConfig config, CancellationToken cancel)
     {
-        login = login with
-        {
-            HasRemoteCommand = config["remotecommand"] is not null,
-            IsShared = config["controlpath"] is not null,
-            HasJumpHost = (config["proxyjump"] ?? config["proxycommand"]) is not null,
-            AcceptsNewKey = !settings.HasTypedKnownHosts && config["stricthostkeychecking"] is "accept-new" or "false",
-        };
         if (!settings.IsStrict)
         {
             return login;
         }
 
+        // The first name has the port, unless that is 22. Only an entry with that exact name lets our own file decide alone.
         string[] names = config.ListKeyNames(login.Host, login.Port);
         string[] ownTypes = await OpenSshConfig.FindKeyTypesAsync(settings.KnownHostsFile, names[..1], cancel);
         if (ownTypes.Length > 0)

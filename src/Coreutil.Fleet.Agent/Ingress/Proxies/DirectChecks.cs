@@ -41,11 +41,13 @@ internal sealed class DirectChecks(HttpChecks checks)
         List<PublishedState> corrected = [];
         foreach (var service in _services)
         {
+            // Each instance that becomes the primary gets a higher number than all before it, its claim. So the highest one is the
+            // present primary, even if an earlier one still says so too. A direct check numbers a new primary in the same way.
             long latestClaim = service.Max(one => one.State.PrimaryClaim ?? earlier.GetValueOrDefault(KeyOf(one.State))?.Claim) ?? 0;
             bool hasSurePrimary = service.Any(one => one.State.PrimaryClaim == latestClaim && IsSure(one.State, unreachable));
             foreach (var (job, state) in service)
             {
-                if (!NeedsCheck(state, hasSurePrimary) || Continue(job, state, earlier) is not { } check)
+                if (!NeedsCheck(state, hasSurePrimary) || FindOrBegin(job, state, earlier) is not { } check)
                 {
                     continue;
                 }
@@ -82,8 +84,9 @@ internal sealed class DirectChecks(HttpChecks checks)
     /// <summary>True if a working fleetd says that the instance takes clients, and this machine reaches it.</summary>
     private bool IsSure(PublishedState state, string[] unreachable)
     {
+        // A busy instance has failed its check by slowness alone. It still gets clients while no other one can take them.
         string? endpoint = state.IsBusy ? state.Withdrawal!.Endpoint : state.Endpoint;
-        return endpoint is not null && !unreachable.Contains(endpoint) && HasSpeaker(state);
+        return endpoint is not null && !unreachable.Contains(endpoint) && HasWorkingFleetd(state);
     }
 
     /// <summary>A state that the registry has dropped returns only for a primary that works.</summary>
@@ -92,7 +95,8 @@ internal sealed class DirectChecks(HttpChecks checks)
             ? seen != published
             : seen is { Endpoint: not null, PrimaryClaim: not null };
 
-    private bool HasSpeaker(PublishedState state) =>
+    /// <summary>True if the state is fresh, and its fleetd is registered and not shutting down.</summary>
+    private bool HasWorkingFleetd(PublishedState state) =>
         state.Staleness is null && _snapshot.Machines.GetValueOrDefault(state.MachineId) is { LeavesWith: null };
 
     private bool NeedsCheck(PublishedState state, bool hasSurePrimary)
@@ -103,17 +107,20 @@ internal sealed class DirectChecks(HttpChecks checks)
         }
 
         // A fleetd that hangs or was killed stays registered for a while, so each standby counts.
-        return state.IsStandby ? !hasSurePrimary : !HasSpeaker(state);
+        return state.IsStandby ? !hasSurePrimary : !HasWorkingFleetd(state);
     }
 
-    private DirectCheck? Continue(Job job, PublishedState state, Dictionary<Instance, DirectCheck> earlier)
+    /// <summary>Returns the check of the instance, and keeps it for the next pass. Null if it cannot be asked from here.</summary>
+    private DirectCheck? FindOrBegin(Job job, PublishedState state, Dictionary<Instance, DirectCheck> earlier)
     {
         var check = earlier.GetValueOrDefault(KeyOf(state));
-        if (check?.Run != DirectCheck.RunOf(state))
+
+        // After a restart, or with another file or endpoint, the earlier answers say nothing.
+        bool isSameRun = check?.Run == DirectCheck.RunOf(state);
+        if (!isSameRun)
         {
             check?.End();
-            var running = state.UnitHash == job.Unit.Hash || _snapshot.FindFile(state.UnitHash) is not { } file ? job : job.With(file);
-            check = DirectCheck.TryBegin(checks, running.Requirements.Service, state);
+            check = DirectCheck.TryBegin(checks, WithRunningFile(job, state).Requirements.Service, state);
         }
 
         if (check is not null)
@@ -122,5 +129,16 @@ internal sealed class DirectChecks(HttpChecks checks)
         }
 
         return check;
+    }
+
+    /// <summary>During a deployment an instance may still run its old file, whose checks then apply.</summary>
+    private Job WithRunningFile(Job job, PublishedState state)
+    {
+        if (state.UnitHash == job.Unit.Hash)
+        {
+            return job;
+        }
+
+        return _snapshot.FindFile(state.UnitHash) is { } file ? job.With(file) : job;
     }
 }

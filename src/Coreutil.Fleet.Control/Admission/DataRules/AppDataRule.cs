@@ -17,7 +17,7 @@ internal sealed class AppDataRule : IAdmissionRule
                 {
                     var weight = job.App is null ? WeighOutsider(job, other, taken, outcome) : WeighMember(job, other, claim, outcome);
                     // A global unit, such as a shipper of logs, cannot say by MachineOf= that it shares on purpose.
-                    bool isHelper = job.IsGlobal != other.IsGlobal && claim.Data is not null && !claim.IsGuarded(job, other);
+                    bool isHelper = job.IsGlobal != other.IsGlobal && claim.Data is not null && !claim.ForbidsSecondWriter(job, other);
                     if (weight is not null)
                     {
                         string key = $"{job.Name} {claim.Place} {other.App}";
@@ -46,7 +46,8 @@ internal sealed class AppDataRule : IAdmissionRule
             return null;
         }
 
-        return outcome.Proposal.IsDeployment || (claim.IsData && !outcome.HasUsed(job, claim)) ? Weight.IfNew : Weight.Warning;
+        bool takesNewData = claim.IsStateDirectoryOrVolume && !outcome.HasUsed(job, claim);
+        return outcome.Proposal.IsDeployment || takesNewData ? Weight.IfNew : Weight.Warning;
     }
 
     /// <summary>Returns null if a unit outside all applications shares on purpose.</summary>
@@ -64,7 +65,7 @@ internal sealed class AppDataRule : IAdmissionRule
             return null;
         }
 
-        return taken.IsData ? weight : Weight.Warning;
+        return taken.IsStateDirectoryOrVolume ? weight : Weight.Warning;
     }
 
     private static string Describe(Job job, Job other, DataClaim claim)

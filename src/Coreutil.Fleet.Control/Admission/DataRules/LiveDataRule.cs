@@ -18,8 +18,10 @@ internal sealed partial class LiveDataRule : IAdmissionRule
         {
             foreach (var claim in DataClaim.Of(run).Where(claim => claim.Data is { IsLasting: true }))
             {
-                var users = outcome.FindSharing(run, claim).Select(use => use.Job).Where(job => claim.IsData || job.Requirements.IsSticky);
-                foreach (var service in users.Where(job => IsLive(job) && IsCopy(run, job, outcome.Proposal.Before)))
+                // Another path of the host, such as a bind mount, counts as the data only of a sticky service.
+                var users = outcome.FindSharing(run, claim).Select(use => use.Job);
+                var owners = users.Where(job => claim.IsStateDirectoryOrVolume || job.Requirements.IsSticky);
+                foreach (var service in owners.Where(job => IsLive(job) && IsCopy(run, job, outcome.Proposal.Before)))
                 {
                     yield return Describe(run, service, claim, outcome.Proposal.Before);
                 }
@@ -40,7 +42,8 @@ internal sealed partial class LiveDataRule : IAdmissionRule
             return new(run.Name, $"{cause}: first run {Hint.Of("stop", service.Name)}", run.Name);
         }
 
-        return claim.IsGuarded(run, service)
+        // The service is only loaded, so the two meet only if it starts during the run.
+        return claim.ForbidsSecondWriter(run, service)
             ? new(run.Name, $"{cause} if that starts meanwhile: first run {Hint.Of("unload", service.Name)}", run.Name)
             : new(run.Name, $"{cause} if that starts meanwhile") { Weight = Weight.Warning };
     }
@@ -49,12 +52,16 @@ internal sealed partial class LiveDataRule : IAdmissionRule
     private static bool IsLive(Job job) =>
         job is { TargetState: not TargetState.Inactive, IsStopped: false, Requirements: { IsOneTime: false, IsOneshot: false } };
 
+    /// <summary>True if the run is the service's own program, and not a tool for its data.</summary>
     private static bool IsCopy(Job run, Job service, RegistrySnapshot snapshot)
     {
+        // db-run-1a2b3c4d.service is a run of db.service. The service may have another name than that file has now.
         string origin = MarkOfRun().Replace(run.Name, "");
         var steps = snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.Steps);
-        bool isHeir = steps.Any(step => step.Unit == service.Name && step.Renames?.Unit == origin);
-        return origin == service.Name || isHeir || TwinRule.IsTwin(origin, service) || CommandOf(run).SequenceEqual(CommandOf(service));
+        bool wasRenamedFromOrigin = steps.Any(step => step.Unit == service.Name && step.Renames?.Unit == origin);
+        bool isOriginWithAppPrefix = TwinRule.IsTwin(origin, service);
+        bool hasSameCommand = CommandOf(run).SequenceEqual(CommandOf(service));
+        return origin == service.Name || wasRenamedFromOrigin || isOriginWithAppPrefix || hasSameCommand;
     }
 
     private static IEnumerable<string> CommandOf(Job job) =>

@@ -40,7 +40,8 @@ internal sealed class SharedDataRule : IAdmissionRule
                     ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)) || HasReplaced(other, job, outcome.Proposal))
                     : rivals;
                 bool canStayApart = CanInstancesStayApart(job, claim, outcome);
-                newRivals = newRivals.Where(other => other.Service != job.Service || (claim.IsGuarded(job, other) && !canStayApart));
+                newRivals = newRivals
+                    .Where(other => other.Service != job.Service || (claim.ForbidsSecondWriter(job, other) && !canStayApart));
 
                 var harmed = newRivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
                 if ((harmed ?? rivals.FirstOrDefault()) is { } rival)

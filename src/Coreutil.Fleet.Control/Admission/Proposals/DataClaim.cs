@@ -16,7 +16,7 @@ internal sealed record DataClaim(string Setting, string Path, DataPlace? Data)
     public string Root => Data?.Root ?? Path;
 
     /// <summary>True for a state directory or a named volume. A path of the machine may be a socket or a network file system.</summary>
-    public bool IsData => Data?.Kind is DataKind.StateDirectory or DataKind.Volume;
+    public bool IsStateDirectoryOrVolume => Data?.Kind is DataKind.StateDirectory or DataKind.Volume;
 
     public static IEnumerable<DataClaim> Of(Job job)
     {
@@ -24,12 +24,13 @@ internal sealed record DataClaim(string Setting, string Path, DataPlace? Data)
         return job.Requirements.Service.Key is { } key ? claims.Append(new(Key, key, Data: null)) : claims;
     }
 
-    public static IEnumerable<DataClaim> DataOf(Job job) => Of(job).Where(claim => claim.IsData);
+    public static IEnumerable<DataClaim> DataOf(Job job) => Of(job).Where(claim => claim.IsStateDirectoryOrVolume);
 
     public bool Overlaps(DataClaim other) => Place == other.Place || (other.Data is not null && Data?.Overlaps(other.Data) == true);
 
     /// <summary>True if the data must have no second writer: it is a named volume, or one of its two users is strict.</summary>
-    public bool IsGuarded(Job one, Job other) => Data?.Kind == DataKind.Volume || one.Requirements.IsStrict || other.Requirements.IsStrict;
+    public bool ForbidsSecondWriter(Job one, Job other) =>
+        Data?.Kind == DataKind.Volume || one.Requirements.IsStrict || other.Requirements.IsStrict;
 
     public override string ToString() => $"{Setting}={Path}";
 }

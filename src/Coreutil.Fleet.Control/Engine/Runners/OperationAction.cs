@@ -21,8 +21,8 @@ internal abstract record OperationAction
         public Operation? Otherwise { get; init; }
     }
 
-    /// <param name="After">The time for which this must have been the answer.</param>
-    public sealed record Advance(Operation Next, TimeSpan After = default) : OperationAction
+    /// <param name="MustHoldFor">The runner acts only when this has been the answer of each pass for so long.</param>
+    public sealed record Advance(Operation Next, TimeSpan MustHoldFor = default) : OperationAction
     {
         /// <summary>The machine whose baseline is no longer needed, or null.</summary>
         public string? Recovered { get; init; }
@@ -33,7 +33,7 @@ internal abstract record OperationAction
     public sealed record BeginMove(Move Move) : OperationAction;
 
     /// <inheritdoc cref="Advance"/>
-    public sealed record ChangeDrain(string Machine, Drain? Present, Drain? Wanted, TimeSpan After = default) : OperationAction
+    public sealed record ChangeDrain(string Machine, Drain? Present, Drain? Wanted, TimeSpan MustHoldFor = default) : OperationAction
     {
         /// <summary>Returns what is stored before the order of a reboot. It is a function, because most passes do not write.</summary>
         public Func<Baseline>? Measure { get; init; }

@@ -15,7 +15,10 @@ namespace Coreutil.Fleet.Engine.Runners;
 /// </summary>
 internal sealed class RebootOperation(Operation operation, RegistrySnapshot snapshot, ClusterState state, EtcdHealth etcd, GateState stored)
 {
-    /// <summary>Load balancers notice the drain in this time, and no verdict about the members of etcd can be older.</summary>
+    /// <summary>
+    /// A reboot is ordered only after it has been allowed for this long. Load balancers notice the drain meanwhile, and the members of
+    /// etcd have been asked for their health at least once.
+    /// </summary>
     private static readonly TimeSpan _notice = EtcdSurvey.LongestCheck;
 
     /// <summary>A machine that has got its order has left after this time.</summary>
@@ -34,7 +37,13 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
 
     private string Name => DataTexts.Label(Id, state);
 
-    /// <summary>Returns what becomes of a mark whose turn is over, or null if it stays as it is.</summary>
+    /// <summary>The step has noted which run of fleetd was on the machine at the beginning. A boot brings another one.</summary>
+    private bool HasRebooted => state.Machines[Id].Instance != Step.Instance;
+
+    /// <summary>
+    /// Cleans up the drain of a machine whose turn is over, because it has rebooted, or because the operation was aborted or has timed out.
+    /// Returns null if the drain stays as it is.
+    /// </summary>
     public static OperationAction.ChangeDrain? Release(string machineId, RegistrySnapshot snapshot, ClusterState state)
     {
         if (state.Drains[machineId] is not { Reboot: { } mark } drain || HasTurn(machineId, snapshot))
@@ -42,20 +51,24 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
             return null;
         }
 
+        // The machine is still away. Its mark stays, so that no later reboot takes a second machine down.
         if (drain.IsRebooting && !state.HasAgent(machineId) && !snapshot.HostOf(machineId).IsForgotten)
         {
             var overdue = drain.At(RebootStage.Away) with { Failure = "it is not back from its reboot", Code = ReasonCode.MachineLost };
             return drain == overdue ? null : new(machineId, drain, overdue);
         }
 
+        // Only this stage puts the order into the machine's assignment, so leaving it withdraws the order.
         if (mark.Stage == RebootStage.Ordered)
         {
             return new(machineId, drain, drain.At(RebootStage.Away));
         }
 
-        // The machine may have read its order just before that was withdrawn.
+        // The drain ends, unless a user has asked for it too. A machine that has not booted yet may have read its order just before
+        // that was withdrawn, so it gets no units until it would have left.
         bool mayStillGo = drain.IsRebooting && state.Machines.GetValueOrDefault(machineId)?.Instance == mark.Instance;
-        return new(machineId, drain, mark.KeepsDrain ? new(drain.Limits) : null, After: mayStillGo ? _orderTimeout : default);
+        var remaining = mark.KeepsDrain ? new Drain(drain.Limits) : null;
+        return new(machineId, drain, remaining, MustHoldFor: mayStillGo ? _orderTimeout : default);
     }
 
     public static bool HasTurn(string machineId, RegistrySnapshot snapshot) =>
@@ -67,8 +80,8 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
     {
         if (operation.Pending.IsEmpty)
         {
-            bool hasRebooted = operation.Finished.Any(step => step.Action == StepAction.Reboot);
-            return hasRebooted ? RebalanceOperation.Next(operation, state) : OperationStages.Finish(operation);
+            bool hasRebootedAny = operation.Finished.Any(step => step.Action == StepAction.Reboot);
+            return hasRebootedAny ? RebalanceOperation.Next(operation, state) : OperationStages.Finish(operation);
         }
 
         var drain = state.Drains.GetValueOrDefault(Id);
@@ -81,10 +94,10 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
         {
             return FindTrouble(drain) is { } trouble
                 ? Wait(ReasonCode.NotHealthy, $"{Name} is back, but {trouble}")
-                : new OperationAction.Advance(operation.FinishFirst(Id), Readiness.Settling) { Recovered = Id };
+                : new OperationAction.Advance(operation.FinishFirst(Id), MustHoldFor: Readiness.Settling) { Recovered = Id };
         }
 
-        if (state.Machines[Id].Instance != Step.Instance)
+        if (HasRebooted)
         {
             var next = operation.FinishFirst(Id);
             var recovery = new OperationStep(StepAction.Recover, [.. drain?.Reboot?.Units ?? []], Id);
@@ -126,13 +139,14 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
     {
         if (operation.Pending.Where(step => _rules.IsSkipped(step.Machine!)).ToArray() is [_, ..] needless)
         {
-            return new OperationAction.Advance(Skip(needless, "it has no /run/reboot-required"), _reportDelay);
+            return new OperationAction.Advance(Skip(needless, "it has no /run/reboot-required"), MustHoldFor: _reportDelay);
         }
 
         var mark = new RebootMark(operation.Id, Step.Instance!, RebootStage.Draining, KeepsDrain: present is not null);
         return WhenAllowed(new(Id, present, new(operation.Request.Limits) { Reboot = mark }));
     }
 
+    /// <summary>Orders the reboot once the drain has emptied the machine.</summary>
     private OperationAction Order(Drain drain)
     {
         if (drain.Failure is { } failure)
@@ -153,7 +167,7 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
         var units = state.UnitsOn(state.Machines[Id]);
         var healthy = units.Where(job => !job.Requirements.IsOneTime && Readiness.IsPresumedHealthy(state, Instance.Of(job, Id)));
         var mark = drain.Reboot! with { Stage = RebootStage.Ordered, Units = [.. healthy.Select(job => job.Name)] };
-        var order = new OperationAction.ChangeDrain(Id, drain, drain with { Reboot = mark }, _notice);
+        var order = new OperationAction.ChangeDrain(Id, drain, drain with { Reboot = mark }, MustHoldFor: _notice);
         return WhenAllowed(order with { Measure = () => Gate.Measure(Id, DowntimeCause.Reboot) });
     }
 
@@ -164,11 +178,12 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
             return Wait(ReasonCode.Conflict, $"{holder} is under way");
         }
 
-        // These have their own limits. A preview holds up no reboot, even if its deployment then fails.
+        // A preview holds up no reboot, even if its deployment then fails.
         var runs = state.DataRuns.Where(run => run.From == Id || run.To == Id).Select(run => run.Title);
         var deployments = state.Deployments.Where(one => !one.Plan.IsOfPreview).Select(one => one.Title);
         if (deployments.Concat(runs).FirstOrDefault() is { } other)
         {
+            // Deployments and runs end by their own timeouts, so this wait needs none.
             return Wait(ReasonCode.Conflict, $"{other} is under way") with { Timeout = null };
         }
 

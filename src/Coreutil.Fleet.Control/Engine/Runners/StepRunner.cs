@@ -25,7 +25,7 @@ internal sealed class StepRunner(IRegistry registry, EtcdSurvey? etcd)
         foreach (var release in releases.OfType<OperationAction.ChangeDrain>())
         {
             pass.IsBusy = true;
-            if (pass.Measure($"release {release.Machine}", release.Present!) >= release.After)
+            if (pass.Measure($"release {release.Machine}", release.Present!) >= release.MustHoldFor)
             {
                 pass.Add(cancel => CarryOutAsync(release, cancel));
             }
@@ -61,8 +61,8 @@ internal sealed class StepRunner(IRegistry registry, EtcdSurvey? etcd)
             OperationAction.Wait { Timeout: { } timeout } wait when inStage >= timeout =>
                 OperationStages.Halt(operation, wait.Reason.After(timeout)),
             OperationAction.Wait => null,
-            OperationAction.Advance advance when inStage < advance.After => null,
-            OperationAction.ChangeDrain change when inStage < change.After => null,
+            OperationAction.Advance advance when inStage < advance.MustHoldFor => null,
+            OperationAction.ChangeDrain change when inStage < change.MustHoldFor => null,
             _ => action,
         };
     }

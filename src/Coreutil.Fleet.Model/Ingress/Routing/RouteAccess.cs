@@ -20,7 +20,7 @@ public sealed record RouteAccess(string? Secret, string[] Endpoints)
         {
             if (FindRunning(state, table.Snapshot) is { } running)
             {
-                instances.Add((endpoint, running.Application.Site.Password, table.Plans.Brings(running)));
+                instances.Add((endpoint, running.Application.Site.Password, table.Plans.IsOnNewFile(running)));
             }
         }
 

@@ -12,7 +12,11 @@ namespace Coreutil.Fleet.Ingress.Routing;
 internal sealed class RunningPlans
 {
     private readonly RegistrySnapshot _snapshot;
-    private readonly HashSet<string?> _newFiles = [];
+
+    // The hashes of the files that the open deployments bring.
+    private readonly HashSet<string?> _newHashes = [];
+
+    // The units with a password: with the files that they will have in the end, and with those that they are leaving.
     private readonly List<Job> _coming = [];
     private readonly List<Job> _going = [];
 
@@ -22,11 +26,13 @@ internal sealed class RunningPlans
         foreach (var deployment in snapshot.Deployments.Values.Where(one => !one.Progress.IsOver || HasLeftNewFiles(one)))
         {
             var steps = deployment.Plan.Steps.Where(step => !step.IsCheck).ToList();
+
+            // A restore brings the old files back, so these are the coming ones then.
             var (withOldFiles, withNewFiles) = deployment.IsRestoring ? (_coming, _going) : (_going, _coming);
             withNewFiles.AddRange(FindProtected(steps.ToLookup(step => step.To, step => step.Unit)));
             withOldFiles.AddRange(FindProtected(steps.ToLookup(step => step.From ?? "", step => step.Unit)));
             withOldFiles.AddRange(FindProtected(deployment.Plan.Removals.ToLookup(one => one.From, one => one.Unit)));
-            _newFiles.UnionWith(deployment.Progress.IsOver ? [] : steps.Select(step => step.To));
+            _newHashes.UnionWith(deployment.Progress.IsOver ? [] : steps.Select(step => step.To));
         }
     }
 
@@ -37,8 +43,10 @@ internal sealed class RunningPlans
     public string? FindPassword(Route route) =>
         _coming.Find(job => job.Application.Routes.Any(one => one.Address == route.Address))?.Application.Site.Password;
 
-    public bool Brings(Job running) => _newFiles.Count > 0 && _newFiles.Contains(SurgeMark.SourceOf(running));
+    /// <summary>True if the instance runs a file that an open deployment brings. An extra instance counts as the file it copies.</summary>
+    public bool IsOnNewFile(Job running) => _newHashes.Count > 0 && _newHashes.Contains(SurgeMark.SourceOf(running));
 
+    /// <summary>True if the deployment has halted with some units on their new files, and no later one has deployed these units.</summary>
     private bool HasLeftNewFiles(Deployment halted)
     {
         if (halted.Progress.Phase != OperationPhase.Halted || _snapshot.Deployments.Values.Any(Supersedes))
@@ -48,11 +56,13 @@ internal sealed class RunningPlans
 
         return halted.Plan.Steps.Any(step => step.From != step.To && _snapshot.Jobs.GetValueOrDefault(step.Unit)?.Unit.Hash == step.To);
 
+        // A deployment of a secret does not count, because it keeps each unit's file. One from before 0.4.0 has no list of files.
         bool Supersedes(Deployment later) => later.Number > halted.Number
             && later is { Progress.Phase: OperationPhase.Done, Plan: { Secret: null, Files: { } files } }
             && halted.Plan.Steps.Any(step => files.ContainsKey(step.Unit) || files.ContainsKey(Instance.ServiceOf(step.Unit)));
     }
 
+    /// <summary>Returns each unit as it is with the file of that hash, if the file has a password.</summary>
     private IEnumerable<Job> FindProtected(ILookup<string, string> unitsByFile) =>
         from units in unitsByFile
         let stored = _snapshot.FindFile(units.Key)

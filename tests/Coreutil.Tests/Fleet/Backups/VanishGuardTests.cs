@@ -77,9 +77,9 @@ public sealed class VanishGuardTests : IDisposable
         Assert.False(Starts.IsHeld("db.service"));
 
         Directory.Move($"{_root}/db", $"{_root}/away");
-        Starts.Keep(["db.service"], [CopyWith(stamp: 1)]);
+        Starts.RemoveAllExcept(["db.service"], [CopyWith(stamp: 1)]);
         Assert.NotNull(StartGuard.FindVanished(Folder));
-        Starts.Keep(["db.service"], [CopyWith(stamp: 2)]);
+        Starts.RemoveAllExcept(["db.service"], [CopyWith(stamp: 2)]);
         Assert.Null(StartGuard.FindVanished(Folder));
 
         await guard.FindVanishedAsync("db.service", Cancel);
@@ -87,7 +87,7 @@ public sealed class VanishGuardTests : IDisposable
         guard.Forget(CopyWith(stamp: 1).Data);
         Assert.Null(StartGuard.FindVanished(Folder));
 
-        Starts.Keep([], []);
+        Starts.RemoveAllExcept([], []);
         Assert.False(Directory.Exists(Folder));
     }
 

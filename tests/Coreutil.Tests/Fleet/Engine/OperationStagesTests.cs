@@ -291,7 +291,7 @@ public sealed class OperationStagesTests
     {
         var web = _fleet.Add("web@1", Text("web"), on: "m1");
         var watching = Advance(Plan(_scale with { Wait = TimeSpan.FromSeconds(7) }));
-        Assert.Equal(TimeSpan.FromSeconds(7), Assert.IsType<OperationAction.Advance>(Next(watching)).After);
+        Assert.Equal(TimeSpan.FromSeconds(7), Assert.IsType<OperationAction.Advance>(Next(watching)).MustHoldFor);
 
         _fleet.Stop(web);
 
