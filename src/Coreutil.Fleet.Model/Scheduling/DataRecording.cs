@@ -155,7 +155,11 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
             HadFiles = there.Any(other => other is { IsUnchosen: true, HadFiles: true }),
             KeepsName = keepsName,
         };
-        var others = uses.Where(other => other != earlier && !IsPredecessor(other, use));
+
+        // A preview only borrows the data of another application, which must find its own record when it returns.
+        bool isPreview = State.IsOfPreview(job);
+        var replaced = uses.Where(other => IsPredecessor(other, use) && (!isPreview || other.App == job.App));
+        var others = uses.Where(other => other != earlier && !replaced.Contains(other));
         Set(place, [.. others.Select(other => IsLeft(other) ? other with { Standing = DataStanding.Older } : other), use]);
 
         bool IsLeft(DataUse other) => !view.IsKept && !other.IsPlaced && other.Machine != machineId && view.Uses.Contains(other);
