@@ -43,7 +43,7 @@ public static partial class StandIn
 
     /// <summary>True if the unit manager derives the user from the unit's name. Another user would take the directories away.</summary>
     internal static bool HasUnnamedUser(UnitFile file) =>
-        XFleetRequirements.IsTruthy(file.Value("Service", "DynamicUser")) && string.IsNullOrEmpty(file.Value("Service", "User"));
+        file.IsOn("Service", "DynamicUser") && string.IsNullOrEmpty(file.Value("Service", "User"));
 
     /// <summary>True if systemd and unitd both name the unit's dynamic user like the unit.</summary>
     internal static bool CanNameUser(string unit) => UserName().IsMatch(UnitName.WithoutSuffix(unit));

@@ -52,6 +52,14 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
            select Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)),
     ];
 
+    /// <summary>Returns null unless <c>WorkingDirectory=</c> names a directory below the root.</summary>
+    public static string? ReadWorkingDirectory(string unit, UnitFile file)
+    {
+        string path = Specifiers.Expand(file.Value("Service", "WorkingDirectory")?.TrimStart('-') ?? "", unit, _anyMachine);
+        bool isUsable = path is ['/', _, ..] && !path.Contains('\0', StringComparison.Ordinal);
+        return isUsable ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)) : null;
+    }
+
     /// <summary>Reads <c>StateDirectory=</c> or one of its like, whose directories lie below <paramref name="root"/>.</summary>
     public static IEnumerable<NamedData> ReadDirectories(string unit, UnitFile file, string setting, string root)
     {

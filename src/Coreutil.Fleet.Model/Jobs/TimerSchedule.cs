@@ -42,7 +42,7 @@ public sealed class TimerSchedule
     /// <summary>The first line that fleet cannot follow, or null. Machines can differ in this, because they need the time zones.</summary>
     public string? Unreadable { get; private set; }
 
-    public static bool IsPersistent(UnitFile file) => XFleetRequirements.IsTruthy(file.Value(Section, "Persistent"));
+    public static bool IsPersistent(UnitFile file) => file.IsOn(Section, "Persistent");
 
     public static TimerSchedule Read(string name, UnitFile file)
     {

@@ -133,7 +133,7 @@ public sealed record XFleetRequirements
     {
         var section = new XFleetSection(unitName, file);
         var (application, misuse) = ApplicationSettings.Read(section);
-        bool isOneshot = file.Value("Service", "Type") == "oneshot" && !IsTruthy(file.Value("Service", "RemainAfterExit"));
+        bool isOneshot = file.Value("Service", "Type") == "oneshot" && !file.IsOn("Service", "RemainAfterExit");
         bool keepsVolumes = application.TiesToImageVolumes(unitName) && !section.One(XFleetTable.Global);
         var stickiness = keepsVolumes || application.HasBackupLine ? Stickiness.Strict : section.One(XFleetTable.Sticky);
         bool hasData = application.Container?.Volumes.Any(volume => volume.IsWritable) == true;

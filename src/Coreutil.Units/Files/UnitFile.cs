@@ -41,6 +41,10 @@ public sealed record UnitFile(ImmutableArray<UnitOption> Options)
     /// <summary>Returns the last value of an option. systemd uses it for options with a single value.</summary>
     public string? Value(string section, string name) => Values(section, name).LastOrDefault();
 
+    /// <summary>True if a boolean setting of systemd is on. That has one spelling more than those of fleet, <c>y</c>.</summary>
+    public bool IsOn(string section, string name) =>
+        Value(section, name)?.ToUpperInvariant() is "1" or "YES" or "Y" or "TRUE" or "T" or "ON";
+
     /// <summary>Returns the values of a list like systemd. An empty assignment removes all values before it.</summary>
     public IEnumerable<string> ListValues(string section, string name)
     {

@@ -43,13 +43,13 @@ internal static class SharedDirectories
         }
 
         var file = new UnitFile(UnitText.Read(job.Unit.Text));
-        bool isPreserved = XFleetRequirements.IsTruthy(file.Value("Service", "RuntimeDirectoryPreserve"));
+        bool isPreserved = file.IsOn("Service", "RuntimeDirectoryPreserve");
         var managed =
             from kind in _settings
             from directory in NamedData.ReadDirectories(job.Name, file, kind.Setting, kind.Root)
             let isDeleted = kind.Setting == Runtime && !isPreserved
             select new Use(job, directory.Place, IsWritten: true) { IsManaged = true, IsDeletedAtStop = isDeleted };
-        string[] working = file.Value("Service", "WorkingDirectory")?.TrimStart('-') is ['/', _, ..] start ? [start.TrimEnd('/')] : [];
+        string[] working = NamedData.ReadWorkingDirectory(job.Name, file) is { } start ? [start] : [];
         Use[] uses =
         [
             .. managed,

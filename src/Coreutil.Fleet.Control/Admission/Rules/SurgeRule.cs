@@ -85,7 +85,7 @@ internal sealed partial class SurgeRule : IAdmissionRule
             yield return $"PIDFile={Specifiers.Expand(path, job.Name, _anyMachine)}: let the program stay in the foreground";
         }
 
-        bool isPreserved = XFleetRequirements.IsTruthy(file.Value("Service", "RuntimeDirectoryPreserve"));
+        bool isPreserved = file.IsOn("Service", "RuntimeDirectoryPreserve");
         foreach (string line in isPreserved ? [] : file.ListValues("Service", "RuntimeDirectory"))
         {
             string directory = Specifiers.Expand(line, job.Name, _anyMachine);

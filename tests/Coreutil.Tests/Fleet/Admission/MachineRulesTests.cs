@@ -163,6 +163,7 @@ public sealed class MachineRulesTests
     [InlineData("", "RuntimeDirectory=web\n", Ruling.Refused)]
     [InlineData("", "RuntimeDirectory=web-%i\n", Ruling.Accepted)]
     [InlineData("", "RuntimeDirectory=web\nRuntimeDirectoryPreserve=yes\n", Ruling.Accepted)]
+    [InlineData("", "RuntimeDirectory=web\nRuntimeDirectoryPreserve=y\n", Ruling.Accepted)]
     public void A_running_instance_may_surge_only_if_its_sibling_takes_nothing_from_it(string demands, string settings, Ruling expected) =>
         Assert.Equal(expected, Deploy(_cluster.Run("web@1", Text("v", $"Surge=true\n{demands}", settings))).About("cannot share"));
 
