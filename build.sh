@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds, tests, packages and runs this project. `./build.sh` alone lists the verbs.
 set -euo pipefail
+caller_directory=$PWD
 cd "$(dirname "$0")"
 root=$PWD
 out=$root/out
@@ -30,6 +31,7 @@ fi
 . scripts/libraries.sh
 . scripts/native.sh
 . scripts/client.sh
+. scripts/publishing.sh
 . scripts/peers.sh
 . scripts/other-builds.sh
 . scripts/releases.sh
@@ -57,6 +59,10 @@ usage: ./build.sh VERB
   package [--arch A]
                     make a .tar.gz, a .deb, a container image and an SBOM in out/release
   package --client  make fleetctl for macOS on arm64 and x86-64 in out/release
+  release --key FILE
+                    make all these packages from a clean commit, and sign their list of checksums with this key of ssh
+  audit [SBOM]      look up the libraries of this tree, or of a release, in the known advisories (needs the internet)
+  docs              make a searchable site from the manual and the manual pages in out/site
   run [--once] [--etcd URL]
                     run a node, three paas-monitors and nginx; --once checks each step and ends; --etcd uses an existing etcd
   record            save this commit's flags, routes, JSON fields and data in tests/releases, so that later commits keep them (needs root)
@@ -140,6 +146,8 @@ Long tests:
       build for arm64, and test that binary under QEMU
   client
       check the packages for macOS, and compare the uploads of the same client on x86-64 and on arm64 under QEMU
+  signed-release
+      make a whole release with a new key, and verify and install it from a web server on loopback
   vm [--arch A]
       boot Debian 13's kernel with only cgroup v2 under QEMU, and test unitd and a node there, also for the other architecture
   debian13
@@ -508,6 +516,10 @@ case $verb in
   publish) publish "$@" ;;
   install) install_tree "$@" ;;
   package) if [ "$*" = --client ]; then package_client; else package "$@"; fi ;;
+  release) make_release "$@" ;;
+  audit) audit "$@" ;;
+  docs) make_site "$@" ;;
+  signed-release) test_release "$@" ;;
   run) run_story "$@" ;;
   record) record ;;
   clean) clean ;;

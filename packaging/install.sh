@@ -1,17 +1,20 @@
 #!/bin/sh
-# Installs coreutil from the archive that `./build.sh package` makes.
+# Installs coreutil from the archive that `./build.sh package` or `./build.sh release` makes.
 set -eu
 umask 022
 
 usage() {
   cat <<'TEXT'
-usage: install.sh SOURCE [--sha256 SUM] [--without-etcd] [--root DIR [--arch NAME]]
+usage: install.sh SOURCE [--public-key FILE] [--sha256 SUM] [--without-etcd] [--root DIR [--arch NAME]]
        install.sh --uninstall [--purge] [--root DIR]
 
-SOURCE is the .tar.gz of coreutil, a directory with it, or its URL.
+SOURCE is the .tar.gz of coreutil, a directory with it, or the URL of either.
+The URL of a directory ends with a slash, and needs its list SHA256SUMS.
 Of several versions in a directory, the highest one is installed.
 The files go to /usr, or to /opt if /usr is read-only.
 
+  --public-key FILE
+                  install only what this key of ssh has signed (needs ssh-keygen)
   --sha256 SUM    the archive's checksum (default: read from SOURCE.sha256)
   --without-etcd  leave out etcd, etcdctl and etcdctl3, for a host with another etcd
   --root DIR      work below DIR, and touch no service
@@ -21,7 +24,8 @@ The files go to /usr, or to /opt if /usr is read-only.
 TEXT
 }
 
-fail() { echo "install.sh: $*" >&2; exit 1; }
+# A URL may have a login, which must not reach a log.
+fail() { printf '%s\n' "install.sh: $*" | sed 's#://[^/ ]*@#://#g' >&2; exit 1; }
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 reload() { if [ -z "$root" ] && [ -d /run/systemd/system ]; then systemctl daemon-reload; fi; }
 
@@ -41,7 +45,11 @@ write_list() { cat >"$list.coreutil-new" && sync "$list.coreutil-new" && mv -f "
 # remove_all: removes the files that standard input names.
 remove_all() { while IFS= read -r file; do rm -f "$root/$file"; done; }
 
-download() { curl -fL --proto-redir '=https' --connect-timeout 30 --speed-time 60 --speed-limit 1000 --max-filesize 500000000 "$@"; }
+# A redirect may lead to http only from http, which a key or a checksum must protect anyway.
+download() {
+  case $source in http:*) redirects='=http,https' ;; *) redirects='=https' ;; esac
+  curl -fL --proto-redir "$redirects" --connect-timeout 30 --speed-time 60 --speed-limit 1000 --max-filesize 500000000 "$@"
+}
 
 # Sets the names of the architecture for which the files are installed.
 choose_architecture() {
@@ -65,29 +73,77 @@ check_architecture() {
   fail "$source is for $built_for, but this machine is $architecture: $advice${root:+, or give --arch $built_for}"
 }
 
+is_url() { case $1 in http://* | https://*) ;; *) return 1 ;; esac; }
+
+# copy FROM TO [OPTION]: copies a file or a URL. The option is for curl.
+copy() { if is_url "$1"; then download "${3:--sS}" -o "$2" "$1"; else cp "$1" "$2"; fi; }
+
+# Succeeds if the source is the directory of a release, and not an archive.
+is_directory() {
+  is_url "$source" || { [ -d "$source" ]; return; }
+  case $source in
+    */) ;;
+    *.tar.gz) return 1 ;;
+    *) [ -n "$public_key" ] ;;
+  esac
+}
+
+# verify_list DIRECTORY: ends the script unless one of the public keys has signed the list in $work.
+verify_list() {
+  command -v ssh-keygen >/dev/null || fail "--public-key needs ssh-keygen: install OpenSSH's client"
+  [ -f "$public_key" ] || [ -p "$public_key" ] || fail "cannot read the public key $public_key"
+  # An editor may have added a byte order mark, CRLF or the zeros of UTF-16.
+  tr -d '\000\r' <"$public_key" | LC_ALL=C sed 's/#.*//' | LC_ALL=C grep -aoE '(ssh|ecdsa|sk)-[-a-z0-9@.]+ +AAAA[A-Za-z0-9+/=]+' |
+    sed 's/^/coreutil /' >"$work/signers"
+  [ -s "$work/signers" ] || fail "$public_key has no public key of ssh: name a file with a line such as 'ssh-ed25519 AAAA...'"
+  copy "$1/SHA256SUMS.sig" "$work/list.sig" || fail "cannot read $1/SHA256SUMS.sig: only './build.sh release' signs its packages"
+  ssh-keygen -Y verify -f "$work/signers" -I coreutil -n coreutil-release -s "$work/list.sig" <"$work/list" >"$work/said" 2>&1 ||
+    fail "$public_key has not signed $1/SHA256SUMS: check the key, and install nothing if it is right. ssh-keygen says:
+$(cat "$work/said")"
+}
+
+# Takes the archive's checksum from the release's list, and for a directory also its name.
+choose_from_list() {
+  if is_directory; then directory=${source%/} name=''; else directory=$(dirname "$source") name=${source##*/}; fi
+  copy "$directory/SHA256SUMS" "$work/list" || fail "cannot read $directory/SHA256SUMS: name a directory that './build.sh release' has made"
+  [ -z "$public_key" ] || verify_list "$directory"
+  [ -n "$name" ] || name=$(grep -aoE " coreutil-[0-9.]+-$runtime\.tar\.gz\$" "$work/list" | cut -c 2- | sort -V | tail -n 1)
+  listed=$(name=$name awk '$2 == ENVIRON["name"] && NF == 2 { print $1; exit }' "$work/list")
+  [ -n "$listed" ] || fail "$directory/SHA256SUMS does not list ${name:-an archive for $architecture}: name a whole release"
+  [ "${sum:-$listed}" = "$listed" ] || fail "$directory/SHA256SUMS has the checksum $listed for $name, and not that of --sha256"
+  source=$directory/$name sum=$listed
+}
+
+choose_from_directory() {
+  set -- "$source"/coreutil-*-"$runtime".tar.gz
+  [ -f "$1" ] || set -- "$source"/coreutil-*.tar.gz
+  [ -f "$1" ] || fail "$source has no coreutil-*-$runtime.tar.gz: name the file"
+  source=$1
+  if [ $# -gt 1 ]; then source=$(printf '%s\n' "$@" | sort -V | tail -n 1); fi
+}
+
 # Copies the archive to $work and verifies the copy. The original could change after the check.
 fetch() {
-  case $source in
-    http://* | https://*)
-      command -v curl >/dev/null || fail "a download needs curl"
-      [ -n "$sum" ] || [ "${source%%:*}" = https ] || fail "the network can change both the archive and its checksum with http: use https, or give the checksum with --sha256"
-      if [ -t 2 ]; then meter=--progress-bar; else meter=-sS; fi
-      download $meter -o "$work/archive" "$source" || fail "cannot download $source"
-      [ -n "$sum" ] || download -sS -o "$work/sum" "$source.sha256" || fail "cannot download $source.sha256: give the checksum with --sha256" ;;
-    *)
-      if [ -d "$source" ]; then
-        set -- "$source"/coreutil-*-"$runtime".tar.gz
-        [ -f "$1" ] || set -- "$source"/coreutil-*.tar.gz
-        [ -f "$1" ] || fail "$source has no coreutil-*-$runtime.tar.gz: name the file"
-        source=$1
-        if [ $# -gt 1 ]; then source=$(printf '%s\n' "$@" | sort -V | tail -n 1); fi
-      fi
-      cp "$source" "$work/archive" || fail "cannot read $source"
-      [ -n "$sum" ] || cp "$source.sha256" "$work/sum" || fail "cannot read $source.sha256: give the checksum with --sha256" ;;
-  esac
+  verb=read meter=-sS
+  if is_url "$source"; then
+    command -v curl >/dev/null || fail "a download needs curl"
+    [ -n "$sum$public_key" ] || [ "${source%%:*}" = https ] ||
+      fail "the network can change both the archive and its checksum with http: use https, or give --public-key or --sha256"
+    verb=download
+    [ ! -t 2 ] || meter=--progress-bar
+  fi
+  if [ -n "$public_key" ] || { is_url "$source" && is_directory; }; then
+    choose_from_list
+  elif is_directory; then
+    choose_from_directory
+  fi
+  copy "$source" "$work/archive" $meter || fail "cannot $verb $source"
+  [ -n "$sum" ] || copy "$source.sha256" "$work/sum" ||
+    fail "cannot $verb $source.sha256: give the checksum with --sha256, or end the URL of a directory with a slash"
   [ -n "$sum" ] || read -r sum _ <"$work/sum" || [ -n "$sum" ] || fail "$source.sha256 is empty: give the checksum with --sha256"
   found=$(sha256sum <"$work/archive" | cut -d' ' -f1)
   [ "$found" = "$sum" ] || fail "the checksum of $source is $found and not $sum: download it again, and install nothing if this repeats"
+  [ -z "$public_key" ] || echo "${source##*/} is signed by $public_key."
 }
 
 # Arranges the files in $work/tree as they will be on the host, and lists them in $work/files.
@@ -218,13 +274,14 @@ remove_program() {
   find "$root/$prefix/share/doc/coreutil" -depth -type d -exec rmdir {} + 2>/dev/null || true
 }
 
-source='' sum='' root='' architecture='' has_etcd=true purges=false action=install_all
+source='' sum='' public_key='' root='' architecture='' has_etcd=true purges=false action=install_all
 while [ $# -gt 0 ]; do
   case $1 in
-    --sha256 | --root | --arch) [ -n "${2:-}" ] || fail "$1 needs a value" ;;
+    --sha256 | --public-key | --root | --arch) [ -n "${2:-}" ] || fail "$1 needs a value" ;;
   esac
   case $1 in
     --sha256) sum=$2; shift ;;
+    --public-key) public_key=$2; shift ;;
     --root) root=${2%/}; shift ;;
     --arch) architecture=$2; shift ;;
     --without-etcd) has_etcd=false ;;

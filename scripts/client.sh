@@ -16,7 +16,7 @@ package_client() {
   need_sdk
   # Only the whole program writes the completions.
   dotnet build src/Coreutil -c "$configuration" -nodeReuse:false -v quiet -p:RunAnalyzers=false
-  install -d -m 755 "$out/release"
+  open_release_directory
   rm -f "$out"/release/fleetctl-*
   for system in arm64 x64; do
     name=fleetctl-$(cat VERSION)-macos-$system.tar.gz

@@ -109,6 +109,12 @@ publish_for_release() {
   fi
 }
 
+# The signed list of an earlier release would not fit the new packages.
+open_release_directory() {
+  install -d -m 755 "$out/release"
+  rm -f "$out"/release/SHA256SUMS{,.sig}
+}
+
 # package [--arch NAME]: replaces the files of this architecture in out/release. Only those of arm64 have it in all their names.
 package() {
   need dpkg=dpkg-deb tar=tar jq=jq
@@ -116,7 +122,7 @@ package() {
   if is_cross_build; then
     need_emulator
   fi
-  install -d -m 755 "$out/release"
+  open_release_directory
   if [ "$debian_architecture" = arm64 ]; then
     find "$out/release" -type f -name '*arm64*' -not -name 'fleetctl-*' -delete
   else

@@ -49,7 +49,7 @@ internal sealed class HostRules(SetupPlan plan)
 
         if (release.FindArchive(host) is null)
         {
-            return $"{release.Location} lacks the archive for {host.Processor}, or its checksum: see './build.sh package --arch'";
+            return $"{release.Source.Location} lacks the archive for {host.Processor}, or its checksum: see './build.sh package --arch'";
         }
 
         return null;

@@ -13,7 +13,9 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
     private const string Usage = "fleetctl setup --release DIRECTORY USER@HOST... -- OPTIONS";
 
     private readonly Argument<string[]> _words = new("[USER@]HOST... [-- OPTION...]") { Arity = ArgumentArity.ZeroOrMore };
-    private readonly Option<string?> _release = new("--release") { Description = "Install the release in this directory" };
+    private readonly Option<string?> _release = new("--release") { Description = "Install the release in this directory, or at its URL" };
+    private readonly Option<string?> _publicKey =
+        new("--public-key") { Description = "Install only a release that the key of ssh in this file has signed" };
     private readonly Option<string[]> _workers = new("--worker") { Description = "A host without etcd. With members, it gets no OPTION" };
     private readonly Option<string?> _network = new("--network") { Description = "The hosts use their address in it, as in 10.0.0.0/24" };
     private readonly Option<bool> _mayDowngrade =
@@ -25,13 +27,18 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
     {
         var command = new Command("setup", "Form, grow or upgrade a cluster over ssh")
         {
-            _words, _release, _workers, _network, _mayDowngrade, _isDryRun,
+            _words, _release, _publicKey, _workers, _network, _mayDowngrade, _isDryRun,
         };
         command.SetAction(async (parsed, cancel) =>
         {
             try
             {
                 return await RunAsync(parsed, cancel);
+            }
+            catch (ReleaseException failure)
+            {
+                await _error.WriteLineAsync($"Error setting up: {failure.Message}\nNothing was changed.");
+                return ExitCode.Failure;
             }
             catch (Exception failure) when (failure is SshException or StepException or IOException or UnauthorizedAccessException)
             {
@@ -84,7 +91,16 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
             return ExitCode.Usage;
         }
 
-        var release = parsed.GetValue(_release) is { } directory ? Release.Read(directory) : null;
+        // An unset variable gives an empty value, which must not switch the check off.
+        string? publicKey = parsed.GetValue(_publicKey);
+        if (publicKey is not null && (publicKey.Length == 0 || parsed.GetValue(_release) is null))
+        {
+            await _error.WriteLineAsync("--public-key needs the name of a file, and the release to verify in --release");
+            return ExitCode.Usage;
+        }
+
+        using var source = parsed.GetValue(_release) is { } location ? new ReleaseSource(location, session.Context) : null;
+        var release = source is null ? null : await ReadReleaseAsync(source, publicKey, cancel);
         var logins = session.ReadSsh(parsed, [.. members, .. HostsIn(parsed.GetValue(_workers) ?? [])]);
         RemoteHost[] hosts = [.. logins.Select(settings => new RemoteHost(settings, session.Context))];
         try
@@ -100,6 +116,30 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         {
             Array.ForEach(hosts, host => host.Dispose());
         }
+    }
+
+    private async Task<Release> ReadReleaseAsync(ReleaseSource source, string? publicKey, CancellationToken cancel)
+    {
+        if (publicKey is not null)
+        {
+            var signed = await Release.ReadListedAsync(source, ReleaseSigners.Read(publicKey), cancel);
+            await session.Context.Out.WriteLineAsync($"coreutil {signed.Version} is signed by {publicKey}");
+            return signed;
+        }
+
+        if (!source.IsUrl)
+        {
+            return Release.ReadDirectory(source);
+        }
+
+        if (source.IsPlainHttp)
+        {
+            throw new ReleaseException("with http, the network can change a release and its checksums: give --public-key, or use https");
+        }
+
+        var release = await Release.ReadListedAsync(source, signers: null, cancel);
+        await AdmissionCheck.WarnAsync(session.Context, [$"without --public-key, whoever controls {source.Location} is root on the hosts"]);
+        return release;
     }
 
     /// <param name="ofLogins">The faults of the hosts that are not in the plan.</param>
@@ -120,6 +160,11 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         {
             await _error.WriteLineAsync($"{string.Join('\n', faults)}\n{advice}Nothing was changed.");
             return ExitCode.Failure;
+        }
+
+        foreach (var archive in plan.Hosts.Select(plan.FindUpload).OfType<Archive>().Distinct())
+        {
+            await plan.Release!.FetchAsync(archive, cancel);
         }
 
         await _error.WriteAsync(advice);

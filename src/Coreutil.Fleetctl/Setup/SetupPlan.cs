@@ -50,7 +50,7 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
     public bool GoesBack(HostSurvey host) => VersionOf(host) < host.Version;
 
     /// <summary>Returns the archive to install on the host, or null if it has that one already or the command has no release.</summary>
-    public (string Path, string Sum)? FindUpload(HostSurvey host) =>
+    public Archive? FindUpload(HostSurvey host) =>
         Release?.FindArchive(host) is { } archive && archive.Sum != host.InstalledArchive ? archive : null;
 
     /// <summary>Returns the ingress that the host has after the command. An invalid value gives none, and is reported elsewhere.</summary>

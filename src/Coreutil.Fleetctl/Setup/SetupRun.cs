@@ -42,10 +42,10 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
         string[] passing = needsBridge ? [.. oldAndNew] : [];
         foreach (var host in plan.Order)
         {
-            if (plan.FindUpload(host) is var (path, sum))
+            if (plan.FindUpload(host) is { } archive)
             {
                 string over = host.Version is null ? "" : $" over {host.Version}";
-                yield return new(host, $"install coreutil {plan.Release!.Version}{over}", () => InstallAsync(host, path, sum));
+                yield return new(host, $"install coreutil {plan.Release!.Version}{over}", () => InstallAsync(host, archive));
             }
 
             if (needsBridge && host == present[0])
@@ -94,11 +94,11 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
         return host.IsInCluster ? "restart if anything has changed" : "begin a cluster";
     }
 
-    private async Task InstallAsync(HostSurvey host, string archive, string sum)
+    private async Task InstallAsync(HostSurvey host, Archive archive)
     {
         string[] install = plan.GoesBack(host) ? ["go_back", $"{plan.Release!.Version}"] : ["install_archive"];
-        await host.Host.UploadAsync(archive, cancel);
-        await host.Host.CallAsync(["lasting", .. install, plan.Release!.Installer, sum], cancel);
+        await host.Host.UploadAsync(plan.Release!.Source.PathOf(archive.Name), cancel);
+        await host.Host.CallAsync(["lasting", .. install, plan.Release.Installer, archive.Sum], cancel);
     }
 
     private async Task JoinAsync(HostSurvey host)

@@ -91,10 +91,28 @@ public sealed class GuideTests
     }
 
     [Fact]
-    public Task Every_way_of_installation_works() => FollowAsync(3, async network =>
+    public Task Every_way_of_installation_works() => FollowAsync(4, PublishReleaseAsync, "docs/start/install.md");
+
+    [Fact]
+    public async Task The_one_file_of_the_README_runs_etcd_fleet_and_confd()
     {
-        await network["n3"].ShellAsync("cp /root/release/*.tar.gz /var/www/html/ && systemctl start nginx docker");
-    }, "docs/start/install.md");
+        await using var network = await HostNetwork.StartAsync(root: NspawnHost.NetworkRoot);
+        var host = await network.BootAsync(1, binds: $"{Published.Binary}:/root/out/coreutil");
+        string section = Page.Read("README.md").Split("## As etcd, fleet and confd")[1].Split("\n## ")[0];
+        var commands = section.Split('\n').Where(line => line.StartsWith("    ", StringComparison.Ordinal));
+        const string AwaitNode = " >log 2>&1 &\nuntil grep -s 'node: up' log; do sleep 0.2; done #";
+
+        await host.ShellAsync($$$"""
+            set -e; cd /root; mkdir -p templates/{conf.d,templates}
+            printf '[Service]\nExecStart=sleep 1000\n' >hello.service
+            printf '[template]\nsrc = "a.tmpl"\ndest = "/root/a.txt"\nkeys = ["/message"]\n' >templates/conf.d/a.toml
+            echo '{{getv "/message"}}' >templates/templates/a.tmpl
+            {{{string.Join('\n', commands).Replace(" &  ", AwaitNode, StringComparison.Ordinal)}}}
+            grep -x hello a.txt
+            fleetctl list-unit-files | grep 'hello.service.*launched.*launched'
+            kill $!; wait $!
+            """);
+    }
 
     [Fact]
     public Task The_keys_of_fleet_are_protected() =>
@@ -148,6 +166,26 @@ public sealed class GuideTests
         var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", tls]);
         await host.ShellAsync("/root/release/install.sh /root/release");
     }, "docs/guides/external-etcd.md");
+
+    /// <summary>n3 signs the release and serves it. The laptop has the public key, but neither fleetctl nor .NET.</summary>
+    private static async Task PublishReleaseAsync(HostNetwork network)
+    {
+        File.Copy($"{Published.Root}/packaging/sign.sh", network["n3"].Inside("/root/sign.sh"));
+        string publicKey = await network["n3"].ShellAsync("""
+            set -e; cd /root; mkdir /var/www/html/release; cp release/{install.sh,*.tar.gz} /var/www/html/release
+            ssh-keygen -q -t ed25519 -N '' -f key; bash sign.sh /var/www/html/release key
+            systemctl start nginx docker; cat key.pub
+            """);
+        await network["n4"].ShellAsync("systemctl enable --now ssh");
+        var laptop = await network.BootAsync(7, "laptop");
+        string login = await laptop.ShellAsync($"""
+            set -e; ! command -v dotnet fleetctl || exit
+            echo 10.0.0.4 n4 >>/etc/hosts; useradd -m ann; cd ~ann; mkdir .ssh; echo '{publicKey.Trim()}' >coreutil.pub
+            ssh-keyscan n4 >.ssh/known_hosts; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; chown -R ann .; cat .ssh/*.pub
+            """);
+        await network["n4"].ShellAsync($"mkdir -p /root/.ssh; echo '{login}' >/root/.ssh/authorized_keys");
+        await network["n1"].ShellAsync($"echo '{publicKey.Trim()}' >/root/coreutil.pub");
+    }
 
     private static async Task FollowAsync(int hosts, Func<HostNetwork, Task> prepare, params string[] pages)
     {

@@ -46,6 +46,8 @@ public sealed class RemoteSetupTests
         await hosts[2].ShellAsync("mv /root/ann /etc/sudoers.d");
         await laptop.FailsAsync($"{Setup} ann@n1 n5", "Nothing was changed");
         await TypeAsync(laptop, $"{Setup} --dry-run ann@n1 n2 | grep 'n1: begin a cluster'");
+        await laptop.ShellAsync("cd /root; mkdir cut-off; cp release/{install.sh,*.tar.gz*} cut-off; truncate -s 1M cut-off/*.tar.gz");
+        await laptop.FailsAsync("fleetctl setup --release /root/cut-off ann@n1 n2", "install nothing if this repeats\nNothing was changed");
         await hosts[0].ShellAsync("test ! -e /usr/bin/coreutil");
 
         await RepeatThroughCutsAsync(laptop, Form);

@@ -37,7 +37,7 @@ internal sealed class SketchedHosts : IDisposable
 
     public SetupPlan Plan(params string[] hosts) => new(
         [.. hosts.Select(SurveyOf)],
-        Release.Read(_directory),
+        Release.ReadDirectory(new(_directory, new Screen().Context)),
         Network is null ? null : IPNetwork.Parse(Network),
         new(Options.Split(' ', StringSplitOptions.RemoveEmptyEntries)));
 

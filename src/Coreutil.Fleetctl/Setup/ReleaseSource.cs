@@ -1,0 +1,157 @@
+using System.Net;
+using System.Text;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Files;
+using Coreutil.Fleetctl.Shipping;
+
+namespace Coreutil.Fleetctl.Setup;
+
+/// <summary>The directory that <c>--release</c> names, on this computer or on a web server. Downloads last until its disposal.</summary>
+internal sealed class ReleaseSource : IDisposable
+{
+    public const int LargestText = 1 << 16;
+
+    private const long LargestArchive = 500_000_000;
+    private const int BufferBytes = 1 << 16;
+    private const string Expected = "name a directory that './build.sh release' has made";
+
+    private static readonly TimeSpan _longestSilence = TimeSpan.FromMinutes(1);
+
+    private readonly AppletContext _context;
+    private readonly Uri? _url;
+    private DirectoryInfo? _downloads;
+
+    /// <exception cref="ReleaseException">The value begins like a URL, and is none.</exception>
+    public ReleaseSource(string value, AppletContext context)
+    {
+        _context = context;
+        Location = value;
+        if (!value.Contains("://", StringComparison.Ordinal) || Directory.Exists(value))
+        {
+            return;
+        }
+
+        if (!Uri.TryCreate(value, UriKind.Absolute, out _url) || _url.Scheme is not ("http" or "https") || _url.Query.Length > 0)
+        {
+            throw new ReleaseException("--release takes a directory, or its URL with http or https and without a query");
+        }
+
+        Location = _url.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped).TrimEnd('/');
+    }
+
+    /// <summary>The directory, or its URL without the login, so a message may show it.</summary>
+    public string Location { get; }
+
+    public bool IsUrl => _url is not null;
+
+    /// <summary>The network can change what it delivers.</summary>
+    public bool IsPlainHttp => _url?.Scheme == "http";
+
+    public string Describe(string name) => $"{Location.TrimEnd('/')}/{name}";
+
+    /// <summary>Returns where a file is on this computer, once <see cref="OpenAsync"/> has brought it.</summary>
+    public string PathOf(string name)
+    {
+        if (!IsUrl)
+        {
+            return Path.Combine(Location, name);
+        }
+
+        _downloads ??= Directory.CreateTempSubdirectory("fleetctl-release-");
+        return Path.Combine(_downloads.FullName, name);
+    }
+
+    /// <summary>Returns a small file.</summary>
+    /// <exception cref="ReleaseException">It is missing or too large.</exception>
+    public async Task<byte[]> ReadAsync(string name, CancellationToken cancel)
+    {
+        await using var file = await BringAsync(name, LargestText, cancel);
+        byte[] bytes = new byte[file.Length];
+        await file.ReadExactlyAsync(bytes, cancel);
+        return bytes;
+    }
+
+    /// <summary>Opens an archive.</summary>
+    /// <exception cref="ReleaseException">It is missing or too large.</exception>
+    public Task<FileStream> OpenAsync(string name, CancellationToken cancel) => BringAsync(name, LargestArchive, cancel);
+
+    public void Dispose() => _downloads?.Delete(recursive: true);
+
+    private async Task<FileStream> BringAsync(string name, long limit, CancellationToken cancel)
+    {
+        try
+        {
+            if (IsUrl)
+            {
+                await DownloadAsync(name, limit, cancel);
+            }
+
+            RequireSize(name, new FileInfo(PathOf(name)).Length, limit);
+            return File.OpenRead(PathOf(name));
+        }
+        catch (FileNotFoundException missing)
+        {
+            throw new ReleaseException($"{Describe(name)} does not exist: {Expected}", missing);
+        }
+        catch (Exception failure) when (failure is HttpRequestException or IOException or UnauthorizedAccessException)
+        {
+            // The inner exception has the cause, such as a certificate that is not trusted.
+            string reason = failure.GetBaseException().Reason();
+            throw new ReleaseException($"cannot read {Describe(name)} ({reason}): check --release, and run the command again", failure);
+        }
+        catch (OperationCanceledException silent) when (!cancel.IsCancellationRequested)
+        {
+            throw new ReleaseException($"{Describe(name)} has sent nothing for a minute: run the command again", silent);
+        }
+    }
+
+    /// <summary>.NET follows redirects, except from https to http, and does not pass the login on to their target.</summary>
+    private async Task DownloadAsync(string name, long limit, CancellationToken cancel)
+    {
+        using var silence = new CancellationTokenSource(_longestSilence, _context.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, cancel);
+        using var http = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };
+        using var request = CreateRequest(name);
+        using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, either.Token);
+        if (response.StatusCode != HttpStatusCode.OK)
+        {
+            string advice = response.StatusCode == HttpStatusCode.NotFound ? Expected : "check the URL, and run the command again";
+            throw new ReleaseException($"the server answers {Describe(name)} with the status {(int)response.StatusCode}: {advice}");
+        }
+
+        long expected = response.Content.Headers.ContentLength ?? 0;
+        RequireSize(name, expected, limit);
+        await using var body = await response.Content.ReadAsStreamAsync(either.Token);
+        await using var file = File.Create(PathOf(name));
+        long size = 0;
+        using var step = _context.Progress?.Begin(() => Parcel.Describe($"Downloading {name}", size, Math.Max(size, expected)));
+        byte[] buffer = new byte[BufferBytes];
+        while (await body.ReadAsync(buffer, either.Token) is > 0 and int count)
+        {
+            silence.CancelAfter(_longestSilence);
+            size += count;
+            RequireSize(name, size, limit);
+            await file.WriteAsync(buffer.AsMemory(0, count), cancel);
+        }
+    }
+
+    private HttpRequestMessage CreateRequest(string name)
+    {
+        var request = new HttpRequestMessage(HttpMethod.Get, Describe(name));
+        if (_url!.UserInfo.Length > 0)
+        {
+            byte[] login = Encoding.UTF8.GetBytes(Uri.UnescapeDataString(_url.UserInfo));
+            request.Headers.Authorization = new("Basic", Convert.ToBase64String(login));
+        }
+
+        return request;
+    }
+
+    private void RequireSize(string name, long size, long limit)
+    {
+        if (size > limit)
+        {
+            throw new ReleaseException($"{Describe(name)} has more than {limit} bytes, so it is no file of a release: {Expected}");
+        }
+    }
+}
