@@ -47,7 +47,7 @@ usage: ./build.sh VERB
   build             compile everything, without the native binary
   check             check the format, lint the scripts, build, and run the unit tests
   test              check, and test each program on loopback; needs only the .NET SDK, and names what it has to skip
-  test-system       test the native binary with systemd, Docker, browsers, the guides and an upgrade (needs root)
+  test-system       run the slowest unit tests, and test the native binary with systemd, Docker, browsers and the guides (needs root)
   test PATTERN      run the tests of both commands whose NAMESPACE.CLASS.METHOD matches a regular expression, in any case
   test-system PATTERN
                     the same, but always with the native binary

@@ -10,6 +10,7 @@ arm64          arm64
 backups        soak --target backups
 memory-cgroup  soak --target memory --limit cgroup
 memory-machine soak --target memory --limit machine
+seeds-first    simulate --seeds 2000 --from 1; simulate --target fleet --seeds 20 --from 1
 seeds-etcd     simulate; fuzz; faults --seed SEED
 seeds-fleet    simulate --target fleet --seeds 100
 seeds-user     simulate --target user --seeds 200; simulate --target user-nodes --seeds 4
@@ -42,6 +43,7 @@ damage         soak --target damage
 kubernetes     kubernetes
 vagrant        vagrant
 client         client
+release        signed-release
 debian13       debian13
 STAGES
   for release in $(list_releases); do

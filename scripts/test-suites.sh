@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The verbs check, test and test-system. build.sh reads this file, and provides its functions.
 #
-# The quick suite has the unit tests without [SystemTest], and the functional tests with [LoopbackTest] on the managed build.
+# The quick suite has the unit tests without [SystemTest] or [SlowTest], and the functional tests with [LoopbackTest] on the managed build.
 # The system suite has the other unit tests, and all functional tests on the native binary. So no test can fall between the two.
 
 unit_tests=Coreutil.Tests
@@ -39,7 +39,7 @@ run_unit_tests() { phase "unit tests" with_early_tiering run_tests "$unit_tests"
 
 run_loopback_tests() { phase "end-to-end tests" on_managed_build run_tests "$functional_tests" "${only_loopback[@]}"; }
 
-run_system_unit_tests() { phase "unit tests with peers" run_tests "$unit_tests" "${only_system[@]}"; }
+run_system_unit_tests() { phase "other unit tests" with_early_tiering run_tests "$unit_tests" "${only_system[@]}"; }
 
 # Runs the tests that repeat a path of another test, such as on a second store. SiteTests also meets the last release whose ingress
 # knows no passwords.

@@ -85,6 +85,7 @@ public sealed class EtcdHttpClientTests
 
     // A list of 10,000 units has tens of megabytes. The time limit therefore applies only to silence.
     [Theory]
+    [SlowTest]
     [InlineData(125, true)]
     [InlineData(60_000, false)]
     public async Task A_body_may_take_longer_than_the_time_limit_while_data_arrives(int pause, bool isRead)

@@ -161,6 +161,7 @@ public abstract class KeysContract : IAsyncLifetime
 
     // etcd 3 sends a listing in pages of a thousand keys.
     [Fact]
+    [SlowTest]
     public async Task A_large_listing_is_complete()
     {
         await Parallel.ForEachAsync(
@@ -174,6 +175,7 @@ public abstract class KeysContract : IAsyncLifetime
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_key_with_a_TTL_expires_unless_it_is_written_again()
     {
         await _keys.SetAsync("/ttl/long", "1", new(Ttl: TimeSpan.FromHours(2)), Cancel);

@@ -12,6 +12,7 @@ public sealed class RestoreTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Theory]
+    [SlowTest]
     [InlineData(true, 0)]
     [InlineData(true, 30)] // the new store's index has passed the old one, so only the ID tells
     [InlineData(false, 0)] // a copy of the directory has the same ID, so only the index tells

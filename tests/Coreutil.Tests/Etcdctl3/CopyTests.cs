@@ -143,6 +143,7 @@ public sealed class CopyTests : Etcdctl3Bench
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_lease_that_expires_during_the_copy_is_no_difference()
     {
         await using var target = await StartUpstreamAsync();

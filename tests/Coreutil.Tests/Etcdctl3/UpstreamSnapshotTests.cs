@@ -18,6 +18,7 @@ public sealed class UpstreamSnapshotTests : Etcdctl3Bench
     private string Restore => $"snapshot restore {Saved} --data-dir {Member.Data}";
 
     [Theory]
+    [SlowTest]
     [InlineData(EtcdVersion.V34)]
     [InlineData(EtcdVersion.V35)]
     public async Task The_result_answers_like_the_one_of_upstream_etcd(EtcdVersion version)
@@ -44,6 +45,7 @@ public sealed class UpstreamSnapshotTests : Etcdctl3Bench
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_lease_begins_anew_with_the_cluster_and_then_ends()
     {
         await using var upstream = await StartUpstreamAsync();

@@ -46,6 +46,7 @@ public sealed class IngressLimitsTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(true, "")]
     [InlineData(false, "GET / HTTP/1.1\r\nHo")]
     [InlineData(false, "POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 9\r\n\r\n1")]
@@ -58,6 +59,7 @@ public sealed class IngressLimitsTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task An_idle_connection_is_closed()
     {
         _bench.Limits = _bench.Limits with { IdleTimeout = _short };
@@ -67,6 +69,7 @@ public sealed class IngressLimitsTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("Connection: close", "", "^HTTP/1.1 504 ")]
     [InlineData("Connection: close", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", "^HTTP/1.1 (200|504) ")]
     [InlineData("Connection: Upgrade\r\nUpgrade: websocket", "HTTP/1.1 101 Switching Protocols\r\n\r\n", "^HTTP/1.1 (101|504) ")]
@@ -85,6 +88,7 @@ public sealed class IngressLimitsTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_client_that_reads_too_slowly_is_cut_off()
     {
         _bench.Limits = new() { ClientTimeout = 2 * _short, LowestBytesPerSecond = 100_000_000 };

@@ -90,6 +90,7 @@ public sealed class IngressPasswordTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_request_that_waits_for_a_successor_does_not_get_one_with_a_password()
     {
         var open = await ServeAsync();
@@ -106,6 +107,7 @@ public sealed class IngressPasswordTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_replaced_proxy_soon_takes_no_request_because_its_table_is_old()
     {
         _bench.Limits = new() { ClientTimeout = TimeSpan.FromSeconds(5) };

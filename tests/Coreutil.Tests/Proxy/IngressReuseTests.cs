@@ -67,6 +67,7 @@ public sealed class IngressReuseTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(Ok, 850)]
     [InlineData(OkOfNode, 0)]
     [InlineData("HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n", 0)]
@@ -84,6 +85,7 @@ public sealed class IngressReuseTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task Each_idle_connection_is_closed()
     {
         using var closed = new SemaphoreSlim(0);

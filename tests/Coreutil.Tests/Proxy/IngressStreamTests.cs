@@ -17,6 +17,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
     [Theory]
+    [SlowTest]
     [InlineData(1)]
     [InlineData(2)]
     public async Task Large_responses_stay_whole_beside_clients_that_leave(int version)
@@ -40,6 +41,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Streams_that_end_make_room_for_as_many(bool areReset)
@@ -87,6 +89,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_slow_upload_ends_only_its_stream()
     {
         _bench.Limits = new() { ClientTimeout = _short };
@@ -105,6 +108,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task An_upload_may_wait_for_its_turn_behind_another()
     {
         _bench.Limits = new() { ClientTimeout = _short };
@@ -123,6 +127,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task An_upload_that_its_program_does_not_read_leaves_room_for_another()
     {
         await StartAsync();
@@ -139,6 +144,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task An_upload_is_not_slow_while_an_unread_one_may_fill_the_window()
     {
         _bench.Limits = new() { ClientTimeout = _short };
@@ -155,6 +161,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_slow_reader_ends_only_its_stream()
     {
         _bench.Limits = new() { ClientTimeout = _short, SilenceTimeout = 3 * _short };
@@ -170,6 +177,7 @@ public sealed class IngressStreamTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_client_that_leaves_the_end_of_a_response_unread_loses_its_connection()
     {
         _bench.Limits = _bench.Limits with { SilenceTimeout = _short };

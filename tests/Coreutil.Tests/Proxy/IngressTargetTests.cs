@@ -13,6 +13,7 @@ public sealed class IngressTargetTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task Each_byte_of_a_query_is_passed_on_encoded_or_refused()
     {
         await StartAsync();

@@ -41,6 +41,7 @@ public sealed class IngressTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("A.test.", "/api/x", "(?s) 200 .*api$")]
     [InlineData("a.test", "/admin/../api", " 404 ")]
     [InlineData("a.test", "/apix", " 503 ")]
@@ -81,6 +82,7 @@ public sealed class IngressTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(1)]
     [InlineData(2)]
     public async Task A_large_upload_passes_an_instance_that_refuses(int version)
@@ -161,6 +163,7 @@ public sealed class IngressTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(1)]
     [InlineData(2)]
     public async Task A_WebSocket_outlasts_its_route_and_its_proxy(int version)

@@ -18,6 +18,7 @@ public sealed class IngressVisitorTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task Each_client_changes_its_version_once_and_all_instances_share_the_load()
     {
         string[] all = new string[4];

@@ -16,6 +16,7 @@ public sealed class ProxyServerTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _bench.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task A_failed_takeover_changes_nothing_and_the_next_one_loses_no_request()
     {
         await _bench.StartAsync(TableOf(await _bench.ServeAsync(http => http.Response.WriteAsync("ok"))));
@@ -44,6 +45,7 @@ public sealed class ProxyServerTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_connection_waits_for_an_instance_and_passes_a_half_close_after_a_takeover()
     {
         int port = FreePorts.Next();

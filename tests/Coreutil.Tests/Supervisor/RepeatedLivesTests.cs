@@ -68,6 +68,7 @@ public sealed partial class RepeatedLivesTests : IAsyncLifetime
 
     // Each supervisor must know everything that the previous one knew, even if that one was killed.
     [Theory]
+    [SlowTest]
     [MemberData(nameof(Lives))]
     public async Task A_run_is_the_same_under_changing_supervisors(string settings, string life)
     {

@@ -8,6 +8,7 @@ namespace Coreutil.Tests.Applets.Etcd;
 public sealed class KeptLearnerTests
 {
     [Fact]
+    [SlowTest]
     public async Task A_learner_has_no_vote_until_a_client_promotes_it_even_under_a_leader_without_the_flag()
     {
         await using RunningEtcd first = new("a"), kept = new("b"), later = new("c");

@@ -20,6 +20,7 @@ public sealed class StickyAdviceTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [MemberData(nameof(Pairs))]
     public void Tied_units_start_again_and_have_the_data_of_their_backups(string db, string album)
     {
@@ -71,6 +72,7 @@ public sealed class StickyAdviceTests : IDisposable
 
     // systemd-escape puts backslashes into names, and a shell drops them from a word without quotes.
     [Theory]
+    [SlowTest]
     [MemberData(nameof(Pairs))]
     public void A_name_with_a_backslash_is_quoted_in_each_command(string db, string album)
     {

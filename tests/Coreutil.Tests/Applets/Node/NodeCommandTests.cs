@@ -32,6 +32,7 @@ public sealed class NodeCommandTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
+    [SlowTest]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_node_stops_its_units_at_exit_unless_it_leaves_them_running(bool isLeaving)

@@ -131,6 +131,7 @@ public sealed class WorkerTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_worker_outlasts_the_member_that_has_invited_it_also_across_a_restart()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -151,6 +152,7 @@ public sealed class WorkerTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_worker_downloads_with_the_present_value_of_a_login()
     {
         var member = await _nodes.StartAsync(_nodes.Request("a"));

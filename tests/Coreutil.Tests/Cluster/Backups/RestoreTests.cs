@@ -26,6 +26,7 @@ public sealed class RestoreTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task A_new_machine_opens_secrets_with_a_replaced_key_and_dismisses_members_that_the_backup_does_not_know()
     {
         var first = await StartWithSecretAsync();
@@ -59,6 +60,7 @@ public sealed class RestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task The_survivor_keeps_its_workers_names_sticky_units_and_takes_the_old_member_back()
     {
         var first = await StartWithSecretAsync();
@@ -85,6 +87,7 @@ public sealed class RestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_forced_restore_ends_the_old_cluster_and_starts_no_unit_of_a_stranded_worker()
     {
         var first = await StartWithSecretAsync();
@@ -132,6 +135,7 @@ public sealed class RestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_backup_of_etcdctl_is_restored_and_its_closed_secrets_are_named()
     {
         var first = await StartWithSecretAsync();
@@ -147,6 +151,7 @@ public sealed class RestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_restore_can_be_repeated_after_each_of_its_renames()
     {
         var node = await StartWithSecretAsync();
@@ -182,6 +187,7 @@ public sealed class RestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task Protection_reaches_a_new_member_and_survives_a_restore_which_ends_the_tokens()
     {
         var first = _nodes.Request("a");
@@ -209,6 +215,7 @@ public sealed class RestoreTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_restore_that_fails_before_its_plan_replaces_nothing_and_can_be_repeated()
     {
         var node = await StartWithSecretAsync();

@@ -12,6 +12,7 @@ public sealed partial class CallerTableTests
     private readonly List<RouteRow> _rows = RouteRow.ReadTable();
 
     [Fact]
+    [SlowTest]
     public async Task Each_route_admits_the_callers_of_its_row_and_no_others()
     {
         await using var site = new CallerSite();
@@ -26,6 +27,7 @@ public sealed partial class CallerTableTests
     }
 
     [Fact]
+    [SlowTest]
     public async Task Only_root_and_members_see_the_command_lines_of_a_unit_with_secrets()
     {
         await using var site = new CallerSite();

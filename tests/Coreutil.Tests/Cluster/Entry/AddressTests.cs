@@ -19,6 +19,7 @@ public sealed class AddressTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task A_worker_and_a_member_move_with_their_keys()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -57,6 +58,7 @@ public sealed class AddressTests : IAsyncDisposable
 
     // The node is alone, so nothing connects to its address, which RFC 5737 keeps from every machine.
     [Fact]
+    [SlowTest]
     public async Task A_node_without_its_address_and_its_group_runs_its_units_and_announces_none()
     {
         var node = At(_nodes.Request("a"), "198.51.100.7");

@@ -19,6 +19,7 @@ public sealed class FailedJoinTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task A_forced_join_that_is_refused_leaves_the_member_in_its_cluster()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -62,6 +63,7 @@ public sealed class FailedJoinTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_member_that_never_answers_is_named_and_may_be_asked_again()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
@@ -92,6 +94,7 @@ public sealed class FailedJoinTests : IAsyncDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_join_can_be_repeated_after_a_failure_of_each_write(bool isWorker)

@@ -18,6 +18,7 @@ public sealed class RefillTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task A_member_refills_itself_after_each_kind_of_loss_and_keeps_its_machine()
     {
         var (first, second, third) = await FormAsync();
@@ -39,6 +40,7 @@ public sealed class RefillTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task Without_a_majority_nothing_changes_and_a_later_start_refills_also_after_an_interruption()
     {
         var (first, second, third) = await FormAsync();

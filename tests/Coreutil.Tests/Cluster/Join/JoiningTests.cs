@@ -21,6 +21,7 @@ public sealed class JoiningTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task An_invited_machine_becomes_a_member_and_invites_others()
     {
         var first = await StartAsync(Request("a"));
@@ -58,6 +59,7 @@ public sealed class JoiningTests : IAsyncDisposable
 
     // The second machine is admitted before the store of the first one starts.
     [Fact]
+    [SlowTest]
     public async Task Two_machines_can_join_at_the_same_time()
     {
         var first = await StartAsync(Request("a"));
@@ -71,6 +73,7 @@ public sealed class JoiningTests : IAsyncDisposable
 
     // The other machines then start the units of the removed machine.
     [Fact]
+    [SlowTest]
     public async Task A_removed_machine_stops_its_units_even_if_it_leaves_them_running_at_exit()
     {
         var first = await StartAsync(Request("a"));
@@ -103,6 +106,7 @@ public sealed class JoiningTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_machine_without_its_own_valid_token_is_not_admitted()
     {
         var node = await StartAsync(Request("a"));

@@ -23,6 +23,7 @@ public sealed class RemovalTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
     [Fact]
+    [SlowTest]
     public async Task A_dismissed_node_keeps_the_quorum_of_two_until_its_removal_is_repeated()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -41,6 +42,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_removed_member_loses_its_units_its_connections_and_all_keys()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -107,6 +109,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_member_that_joins_after_a_removal_opens_the_secrets()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -128,6 +131,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_sticky_unit_needs_force_and_failed_units_do_not_block()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -154,6 +158,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_removal_keeps_the_quorum_and_takes_a_dead_member()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -179,6 +184,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_removal_can_be_repeated_after_a_failure_at_each_step()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -202,6 +208,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task Only_the_removal_of_a_running_machine_waits_for_the_turn()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -226,6 +233,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_member_that_etcdctl_removes_is_revoked_too()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));

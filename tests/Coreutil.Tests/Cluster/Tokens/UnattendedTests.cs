@@ -44,6 +44,7 @@ public sealed class UnattendedTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task One_token_admits_five_workers_at_once_until_it_is_revoked()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -75,6 +76,7 @@ public sealed class UnattendedTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_wrong_or_revoked_token_is_refused_while_another_one_is_valid()
     {
         const string Refusal = "the token is unknown or has expired";
@@ -109,6 +111,7 @@ public sealed class UnattendedTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_token_outlasts_its_member_and_a_machine_that_has_left_returns_only_with_force()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
@@ -133,6 +136,7 @@ public sealed class UnattendedTests : IAsyncDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_removal_names_the_token_with_which_the_worker_can_return()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));

@@ -177,6 +177,7 @@ public sealed class FileBackendTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_file_of_20_MB_is_read_to_its_end()
     {
         var entries = Enumerable.Range(0, 20_000).Select(number => $"\"{number}\": \"{new string('v', 1000)}\"");

@@ -18,6 +18,7 @@ public sealed class GoodFileTests : IDisposable
     public void Dispose() => _workshop.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData(404, "")]
     [InlineData(404, "<html>Not Found</html>")]
     [InlineData(404, """{"code":404,"message":"no route"}""")]
@@ -66,6 +67,7 @@ public sealed class GoodFileTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(ApiVersion.V2, "Insufficient credentials")]
     [InlineData(ApiVersion.V3, "permission denied")]
     public async Task A_role_of_etcd_gets_its_own_keys_in_a_watch_and_an_error_for_others(ApiVersion api, string reason)

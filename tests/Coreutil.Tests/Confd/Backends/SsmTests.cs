@@ -34,6 +34,7 @@ public sealed class SsmTests : SecretStoreBench
     private static readonly string[] _all = ["/app/0=secret/app/0", "/app/1=secret/app/1", "/app/2=secret/app/2"];
 
     [Fact]
+    [SlowTest]
     public async Task Moto_accepts_the_signatures_of_a_user_and_of_an_assumed_role()
     {
         var url = new Uri(DebianEtcd.FreeUrl());
@@ -78,6 +79,7 @@ public sealed class SsmTests : SecretStoreBench
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(2, "ThrottlingException")]
     [InlineData(2, "AccessDeniedException")]
     [InlineData(0, "AccessDeniedException")]

@@ -21,6 +21,7 @@ public sealed class LimitsTests
     public void The_number_of_steps_is_limited(string template) => Assert.EndsWith(": " + Steps, Refusal(template, 100_000), StringComparison.Ordinal);
 
     [Theory]
+    [SlowTest]
     [InlineData("{{$s := printf \"%999999d\" 1}}{{range seq 1 99}}{{$s}}{{end}}", "text of more than 67108864 bytes")]
     [InlineData("{{$s := printf \"%999999d\" 1}}{{$x := replace $s \" \" $s -1}}", "error calling replace: " + Text)]
     [InlineData("{{$s := \"aa\"}}{{range seq 1 64}}{{$s = print $s $s}}{{end}}", "error calling print: " + Text)]

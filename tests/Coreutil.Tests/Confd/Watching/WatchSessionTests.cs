@@ -211,6 +211,7 @@ public sealed class WatchSessionTests : IDisposable
 
     // The resources have a watch each, or share one. They have a group each, or share one.
     [Theory]
+    [SlowTest]
     [InlineData(false, "")]
     [InlineData(true, "")]
     [InlineData(true, "true")]

@@ -39,6 +39,7 @@ public sealed class ForeignBytesTests : IDisposable
     public void Dispose() => _server.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("^", "/", "x", "x")]
     [InlineData("GET", "/^", "x", "x")]
     [InlineData("GET", "/?^", "x", "x")]

@@ -36,6 +36,7 @@ public sealed class SentChainTests : IDisposable
     public void Dispose() => _keys.Values.ToList().ForEach(key => key.Dispose());
 
     [Theory]
+    [SlowTest]
     [InlineData("leaf between cross cross2", "leaf between cross cross2")]
     [InlineData("leaf between new cross", "leaf between new cross")]
     [InlineData("leaf cross leaf other between between", "leaf between cross")]

@@ -17,9 +17,11 @@ public sealed class DroppedConnectionTests
     private bool _dropsOnlyGrpcRequests;
 
     [Fact]
+    [SlowTest]
     public Task A_write_is_repeated_over_a_new_connection_of_grpc() => BehindRelayAsync(WriteAsync);
 
     [Fact]
+    [SlowTest]
     public Task Watches_leave_a_connection_of_grpc_that_holds_back_their_requests()
     {
         _dropsOnlyGrpcRequests = true;

@@ -57,6 +57,7 @@ public sealed class PeerFallbackTests : IAsyncLifetime
     }
 
     [Fact]
+    [SlowTest]
     public async Task The_client_writes_protected_keys_through_a_peer_until_its_own_member_is_back()
     {
         Assert.Equal([_peerUrls[1]], _changes.Single());
@@ -87,6 +88,7 @@ public sealed class PeerFallbackTests : IAsyncLifetime
     }
 
     [Fact]
+    [SlowTest]
     public async Task The_client_of_a_removed_member_gives_up_the_peers()
     {
         using var second = _http.WithEndpoints([SocketOf(1)]);

@@ -93,6 +93,7 @@ public abstract class BatchAndGrpcTests(EtcdVersion version) : IAsyncLifetime
     }
 
     [Fact]
+    [SlowTest]
     public async Task A_key_with_a_ttl_renews_its_lease_over_grpc_and_gets_a_new_one_after_its_end()
     {
         var keys = await ConnectAsync(new(version));

@@ -15,6 +15,7 @@ public sealed class ClientCertificateTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
+    [SlowTest]
     [InlineData(EtcdVersion.V34)]
     [InlineData(EtcdVersion.V35)]
     public async Task Etcdctl_confd_and_fleet_log_in_over_a_connection_with_a_certificate(EtcdVersion version)
@@ -52,6 +53,7 @@ public sealed class ClientCertificateTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(EtcdVersion.V34)]
     [InlineData(EtcdVersion.V35)]
     public async Task A_client_without_a_user_does_not_act_as_the_user_in_the_certificate_of_the_server(EtcdVersion version)

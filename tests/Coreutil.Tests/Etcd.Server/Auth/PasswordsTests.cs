@@ -12,6 +12,7 @@ public sealed class PasswordsTests
     private readonly Passwords _passwords = new();
 
     [Fact]
+    [SlowTest]
     public async Task A_result_is_cached_and_wrong_guesses_do_not_displace_correct_passwords()
     {
         Assert.True(await _passwords.VerifyAsync("right", _hash, "here", CancellationToken.None));
@@ -67,6 +68,7 @@ public sealed class PasswordsTests
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("here")]
     [InlineData("elsewhere")]
     public async Task Guesses_do_not_delay_users_who_know_the_password(string address)

@@ -15,6 +15,7 @@ public sealed class RealImportTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
+    [SlowTest]
     [InlineData(100_000, false)]
     [InlineData(70, true)]
     public async Task The_import_keeps_keys_indexes_deadlines_users_and_authentication(int snapshotCount, bool hasV3)

@@ -51,6 +51,7 @@ public sealed class ActiveSizeTests : IAsyncLifetime
     }
 
     [Fact]
+    [SlowTest]
     public async Task Without_settings_no_member_is_removed()
     {
         await LeadAsync();

@@ -177,6 +177,7 @@ public sealed class WatcherHubTests
     // A restart of a load balancer makes all watchers reconnect at once. Each has missed the newest event of its key, which is behind a long history of other
     // events.
     [Theory]
+    [SlowTest]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Writes_continue_while_ten_thousand_watchers_return_with_an_old_index(bool isRecursive)

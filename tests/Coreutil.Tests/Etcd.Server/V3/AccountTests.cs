@@ -49,6 +49,7 @@ public sealed class AccountTests : MemberWithV3
     }
 
     [Fact]
+    [SlowTest]
     public async Task An_open_call_renews_its_lease_after_its_token_has_ended()
     {
         await Member.StartAsync(Config with { TokenLifetime = new(TimeSpan.FromSeconds(0.5), IsRenewedByUse: false) });

@@ -104,6 +104,7 @@ public sealed class MappingTests : MemberWithV3
     }
 
     [Fact]
+    [SlowTest]
     public async Task Leases_and_TTLs_end_by_themselves()
     {
         await StartAsync();

@@ -77,6 +77,7 @@ public sealed partial class AlertLoopTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void Good_deployments_a_drain_and_a_stop_send_and_write_nothing()
     {
         AddIngress();

@@ -63,6 +63,7 @@ public sealed class CheckTests
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("CheckTimeoutSec=1min", 2500, false)]
     [InlineData("CheckTimeoutSec=1", Timeout.Infinite, true)]
     public async Task A_check_waits_for_its_own_timeout(string setting, int milliseconds, bool timesOut)

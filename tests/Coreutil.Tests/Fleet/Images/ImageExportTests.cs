@@ -97,6 +97,7 @@ public sealed class ImageExportTests : IFilesApi, IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("old/layer.tar")]
     [InlineData("blobs/sha256/SUM")]
     [InlineData("SUM.tar")]

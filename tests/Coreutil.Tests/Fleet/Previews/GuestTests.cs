@@ -25,12 +25,14 @@ public sealed class GuestTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("Connect=shop-db:15432", "", "service", "shop-db")]
     [InlineData("Credential=key", "", "secret", "key")]
     [InlineData("Port=auto\nRoute=http://pr.shop.test", "", "host", "*.shop.test")]
     [InlineData("", "CacheDirectory=pages\n", "directory", "/var/cache/pages")]
     [InlineData("", "BindPaths=/var/lib/private/notes:/mnt\n", "directory", "/var/lib/notes")]
     [InlineData("", "WorkingDirectory=/var/lib/notes\n", "directory", "/var/lib/notes")]
+    [InlineData("", "WorkingDirectory=-%S//notes/.\n", "directory", "/var/lib/notes")]
     public void Sharing_that_does_no_certain_harm_is_a_warning_unless_the_preview_is_isolated(
         string demands, string settings, string kind, string name)
     {
@@ -261,6 +263,19 @@ public sealed class GuestTests : IDisposable
         _fleet.Type($"drain {_fleet.MachineOf("shop-web").Id}").Says("The preview pr ends");
 
         Assert.Equal("shop-web=v1", _fleet.Programs());
+    }
+
+    [Fact]
+    public void Production_keeps_its_record_of_data_that_a_preview_has_used_while_it_was_destroyed()
+    {
+        var database = ("db", Text("db", "Sticky=true", "StateDirectory=notes\n"));
+        _fleet.Type(_fleet.Deploy("shop", database));
+        _fleet.Type("destroy --app shop");
+
+        _fleet.Type($"{_fleet.Deploy("pr", database)} --expire 1h");
+        _fleet.Type("destroy --app pr");
+
+        Assert.Contains(Assert.Single(_fleet.Registry.Data.Records).Uses, use => use.Unit == "shop-db.service");
     }
 
     private string Preview(string text) => $"{_fleet.Deploy("pr", ("web", text))} --expire 2h";

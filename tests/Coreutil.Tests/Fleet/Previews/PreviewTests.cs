@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Engine.Previews;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
@@ -123,6 +122,7 @@ public sealed class PreviewTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void The_next_application_of_the_name_waits_for_the_removal_and_outlasts_it()
     {
         _fleet.Type(Deploy("--expire 10s"));

@@ -9,6 +9,7 @@ namespace Coreutil.Tests.Fleet.Routing;
 public sealed class EndpointProbesTests
 {
     [Fact]
+    [SlowTest]
     public async Task An_endpoint_is_unreachable_only_while_it_accepts_no_connection()
     {
         var cancel = TestContext.Current.CancellationToken;

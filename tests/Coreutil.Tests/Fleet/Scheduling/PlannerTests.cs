@@ -22,6 +22,7 @@ public sealed class PlannerTests
         [.. Enumerable.Range(TestSetting.Of("COREUTIL_FLEETS_FROM", 1), TestSetting.Of("COREUTIL_FLEETS_SEEDS", 4))];
 
     [Theory]
+    [SlowTest]
     [MemberData(nameof(Seeds))]
     public void After_any_changes_it_decides_like_a_pass_over_the_whole_cluster(int seed)
     {

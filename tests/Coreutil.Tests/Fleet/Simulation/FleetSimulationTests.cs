@@ -15,6 +15,7 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     private const int StepsShown = 150;
 
     [Theory]
+    [SlowTest]
     [InlineData(false)]
     [InlineData(true)]
     public void No_seed_runs_a_unit_twice_or_loses_one(bool hasOperations)
@@ -42,16 +43,19 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
 
     // In this seed the user replaces a unit between its load and its start.
     [Fact]
+    [SlowTest]
     public void The_stop_of_a_copy_that_the_user_replaced_during_its_start_is_no_disturbance() =>
         Assert.Null(FleetWorld.Run(FleetPlan.Of(2075))?.Message);
 
     // In this seed a machine with a stopped copy is the first to register after the store has lost its data.
     [Fact]
+    [SlowTest]
     public void A_new_registry_prefers_the_running_copy_to_a_stopped_one() =>
         Assert.Null(FleetWorld.Run(FleetPlan.Of(413220453) with { HasOperations = true })?.Message);
 
     // In this seed a fleetd is stopped while the store loses its data, and its unit needs 90 seconds to stop.
     [Fact]
+    [SlowTest]
     public void A_new_registry_waits_for_the_units_of_a_fleetd_that_ends() =>
         Assert.Null(FleetWorld.Run(FleetPlan.Of(549191889))?.Message);
 
@@ -66,6 +70,7 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [SlowTest]
     public void A_seed_replays_exactly()
     {
         var once = new List<string>();
@@ -80,6 +85,7 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
+    [SlowTest]
     [InlineData(nameof(Mistake.LetGoBeforeStopped), 2)]
     [InlineData(nameof(Mistake.ForgetTheHold), 15)]
     [InlineData(nameof(Mistake.LoseAStart), 8)]

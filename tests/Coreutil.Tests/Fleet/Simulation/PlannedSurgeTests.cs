@@ -16,6 +16,7 @@ public sealed class PlannedSurgeTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("w", "", "restart w")]
     [InlineData("w@1", "", "restart w@1")]
     [InlineData("w@1", "Sticky=true", "restart w@1")]

@@ -29,6 +29,7 @@ public sealed class StickyReleaseTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("Conflicts=w@*")]
     [InlineData("Conflicts=w@*\nSticky=true")]
     public void Instances_that_get_their_machine_after_the_plan_get_no_file_that_does_not_fit_there(string demands)
@@ -68,6 +69,7 @@ public sealed class StickyReleaseTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("m2", "would stop together")]
     [InlineData(null, "would have no machine")]
     public void A_release_that_becomes_harmful_during_the_deployment_does_not_happen(string? machineId, string reason)

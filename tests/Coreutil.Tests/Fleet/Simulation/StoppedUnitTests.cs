@@ -16,6 +16,7 @@ public sealed class StoppedUnitTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("BindsTo", false)]
     [InlineData("Requires", false)]
     [InlineData("Wants", true)]

@@ -16,6 +16,7 @@ public sealed class PlantedMistakeTests(ITestOutputHelper output)
     public static TheoryData<string> Mistakes => [.. Enum.GetNames<Mistake>().Where(name => name != nameof(Mistake.None))];
 
     [Theory]
+    [SlowTest]
     [MemberData(nameof(Mistakes))]
     public void A_planted_mistake_is_detected(string name)
     {

@@ -40,6 +40,7 @@ public sealed class AppOptionTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("stop --app shop web", "")]
     [InlineData("unload --app shop *", "")]
     [InlineData("stop --app shop shop-web@1.service", " shop-web@2=web")]

@@ -74,6 +74,7 @@ public sealed class EverydayCommandTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("logs shop-web@1", "shop-web@1.service")]
     [InlineData("logs  --app=shop web@1 web@2", "web@2.service")]
     [InlineData("deploy --app s", "shop")]

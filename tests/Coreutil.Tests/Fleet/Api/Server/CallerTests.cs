@@ -80,6 +80,7 @@ public sealed class CallerTests : IAsyncLifetime
     }
 
     [Fact]
+    [SlowTest]
     public async Task Each_command_that_changes_something_is_listed_with_its_user()
     {
         string host = Dns.GetHostName();

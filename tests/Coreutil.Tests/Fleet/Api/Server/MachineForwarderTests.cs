@@ -12,6 +12,7 @@ public sealed class MachineForwarderTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [SlowTest]
     public async Task A_machine_that_never_finishes_the_handshake_is_a_bad_gateway()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);

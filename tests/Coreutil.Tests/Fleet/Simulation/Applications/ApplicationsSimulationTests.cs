@@ -11,9 +11,11 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
     private readonly SeedRuns _seeds = new("applications", cluster => new ApplicationsWorld(cluster), output);
 
     [Fact]
+    [SlowTest]
     public void No_seed_repeats_a_run_or_leaves_a_timer_dead() => _seeds.AssertNoneFails(SeedsByDefault);
 
     [Fact]
+    [SlowTest]
     public void A_seed_replays_exactly()
     {
         string[] once = [.. WithoutSecrets(_seeds.TraceOf(3))];
@@ -24,6 +26,7 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
+    [SlowTest]
     [InlineData("once", nameof(Mistake.IgnoreConditions), 3)]
     [InlineData("firing", nameof(Mistake.FireWithoutClaim), 1)]
     [InlineData("persistent", nameof(Mistake.KeepOwnStamps), 24)]

@@ -11,6 +11,7 @@ public sealed class AppTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Fact]
+    [SlowTest]
     public void One_directory_runs_as_two_applications_with_their_own_histories()
     {
         string folder = _fleet.Folder(("web@", Text("@V@", "Instances=2")), ("side", Text("s", "MachineOf=web@1.service")));

@@ -17,6 +17,7 @@ public sealed class DeployWaitTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("DeployTimeoutSec=30", "", "30s")]
     [InlineData("DeployTimeoutSec=30\nSurge=true", "", "30s")]
     [InlineData("DeployTimeoutSec=8min", "", "8m0s")]
@@ -68,6 +69,7 @@ public sealed class DeployWaitTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("web", "db2", "", 10, OperationPhase.Done)]
     [InlineData("web", "db2", "", 11, OperationPhase.Restored)]
     [InlineData("web", "db2", "Port=5432", 1, OperationPhase.Restored)]
@@ -189,6 +191,7 @@ public sealed class DeployWaitTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("restart --wait 5s w@1", 1)]
     [InlineData("scale --wait 5s FILE 2", 1)]
     [InlineData("drain --surge m1", 1)]

@@ -40,6 +40,7 @@ public sealed class OrderTests : IDisposable
         Assert.Equal("db api", Plan(("api", Text("v", "Port=80", AfterDb)), ("db", Text("v", $"Connect=api:8080\n{once}"))));
 
     [Theory]
+    [SlowTest]
     [InlineData("")]
     [InlineData("Requires=db.service\n[X-Fleet]\nMachineOf=db.service\n")]
     public void A_restore_begins_with_the_unit_that_the_failed_one_needs(string tie)

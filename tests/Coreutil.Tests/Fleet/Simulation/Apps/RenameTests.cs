@@ -30,6 +30,7 @@ public sealed class RenameTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("db", "postgres", "Memory=600M")]
     [InlineData("db", "db@1", "Conflicts=db*")]
     [InlineData("db@1", "db", "")]

@@ -53,6 +53,7 @@ public sealed class ReturningUnitTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("db", "pg", "", "")]
     [InlineData("db", "pg", "", "--adopt")]
     [InlineData("shop-db", "pg", "", "")]

@@ -35,6 +35,7 @@ public sealed class RollbackTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(false)]
     [InlineData(true)]
     public void An_instance_of_a_job_with_its_own_secret_does_not_run_its_old_file(bool isOlderClient)

@@ -28,6 +28,7 @@ public sealed class RoutePasswordTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("none", "one", "")]
     [InlineData("one", "none", "")]
     [InlineData("one", "none", "--surge")]
@@ -53,6 +54,7 @@ public sealed class RoutePasswordTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("")]
     [InlineData("RoutePassword=none")]
     public void No_rollback_opens_a_route(string first)
@@ -68,6 +70,7 @@ public sealed class RoutePasswordTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("", "would lose its password")]
     [InlineData("RoutePassword=", "is neither none nor")]
     [InlineData("RoutePassword=one\nRoutePassword=", "is neither none nor")]

@@ -20,6 +20,7 @@ public sealed class StandInTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData("web", "", "shop-web")]
     [InlineData("web", "Sticky=strict\nMachineID=m1", "shop-web")]
     [InlineData("web", "Sticky=strict\nImageVolumes=keep", "shop-web")]
@@ -42,6 +43,7 @@ public sealed class StandInTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void An_imported_service_whose_only_volume_is_its_images_is_released_beside_its_database()
     {
         string database = _fleet.Write("db.container", ContainerText("db", "data", "Sticky=strict\nImageVolumes=keep"));
@@ -168,6 +170,7 @@ public sealed class StandInTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void A_stop_of_the_unit_takes_its_stand_in_along()
     {
         BeginRelease("--wait 5m");

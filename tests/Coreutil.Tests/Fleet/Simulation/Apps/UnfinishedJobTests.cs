@@ -13,6 +13,7 @@ public sealed class UnfinishedJobTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
+    [SlowTest]
     [InlineData(0)]
     [InlineData(1)]
     public void A_scale_lets_a_running_job_end_and_holds_no_other_operation_back(int count)
@@ -32,6 +33,7 @@ public sealed class UnfinishedJobTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("[X-Fleet]\nMachineOf=cache.service\n")]
     [InlineData("[Unit]\nAfter=cache.service\n")]
     public void A_failed_job_keeps_the_new_units_that_its_restart_needs(string need)
@@ -59,6 +61,7 @@ public sealed class UnfinishedJobTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void A_job_with_an_unknown_result_can_be_marked_as_done()
     {
         string deploy = $"deploy --app a {_fleet.Folder(("job", Text("long", "Once=true")), ("web", Text("v")))}";
@@ -81,6 +84,7 @@ public sealed class UnfinishedJobTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void A_mark_does_not_count_for_a_run_that_has_begun_meanwhile()
     {
         _fleet.Start(Text("false", "Once=true"), "job");

@@ -69,6 +69,7 @@ public sealed class DataRecordTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("data", "volume:data")]
     [InlineData("/srv/db", "unit:db.service")]
     public void An_upgrade_finds_the_latest_data_of_a_destroyed_container(string volume, string key)
@@ -123,6 +124,7 @@ public sealed class DataRecordTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void Thousands_of_instances_get_one_record_each_and_none_lacks_its_data()
     {
         var file = new StoredUnit("hash", Service("Sticky=strict", "db/%i"));

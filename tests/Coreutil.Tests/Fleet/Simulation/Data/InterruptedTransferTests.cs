@@ -10,6 +10,7 @@ public sealed class InterruptedTransferTests : IDisposable
 
     /// <param name="downSeconds">The machine is back before its registration expires, or after that.</param>
     [Theory]
+    [SlowTest]
     [InlineData("move", "engine", 15)]
     [InlineData("move", "source", 3)]
     [InlineData("move", "source", 50)]

@@ -67,6 +67,7 @@ public sealed class LeftDataTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("StateDirectory=db\n", "m1", "early", "late")]
     [InlineData("StateDirectory=db\n", "m2", "late", "early")]
     [InlineData("[Unit]\nAfter=db.service\n", "m1", "early", "late")]
@@ -86,6 +87,7 @@ public sealed class LeftDataTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("start", "job.service has not finished its command")]
     [InlineData("deploy", "job.service has not finished its command")]
     public void A_choice_cuts_no_job_off(string command, string reason)

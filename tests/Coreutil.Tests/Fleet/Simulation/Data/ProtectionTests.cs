@@ -8,6 +8,7 @@ namespace Coreutil.Tests.Fleet.Simulation.Data;
 public sealed class ProtectionTests
 {
     [Theory]
+    [SlowTest]
     [InlineData("Sticky=true", "Backup=vault", "is no longer backed up")]
     [InlineData("Backup=none", "Backup=vault", "is no longer backed up")]
     [InlineData("Backup=vault", "Backup=vault\nBackupKeep=infinity", "BackupKeep=30d, instead of infinity")]

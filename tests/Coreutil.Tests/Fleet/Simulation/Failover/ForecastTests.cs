@@ -9,6 +9,7 @@ public sealed class ForecastTests
     private const string Web = "Port=auto\nRoute=http://shop.test\n";
 
     [Theory]
+    [SlowTest]
     [InlineData("", "web.service, about 40s and its start: it moves to m2\n    Advice: run a template with Instances=2", "m2")]
     [InlineData("Conflicts=db@2*", "it moves to m3", "m3")]
     [InlineData("Conflicts=db@2* db@3*", "web.service, until the machine is back: no other machine fits", null)]

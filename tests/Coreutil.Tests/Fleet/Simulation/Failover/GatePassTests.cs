@@ -21,6 +21,7 @@ public sealed class GatePassTests : IDisposable
     private string? Holder => Fleet.Store[Fleet.Paths.Turn];
 
     [Fact]
+    [SlowTest]
     public void A_unit_that_loses_its_machine_fails_each_setup_until_it_is_back()
     {
         _site["m2"].Metadata = _site["m2"].Metadata.Add("role", "web");
@@ -43,6 +44,7 @@ public sealed class GatePassTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("m1", false)]
     [InlineData("m2", false)]
     [InlineData("m1", true)]

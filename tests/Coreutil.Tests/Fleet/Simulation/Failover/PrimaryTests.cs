@@ -78,6 +78,7 @@ public sealed class PrimaryTests
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("deploy FILE", "m1")]
     [InlineData("deploy FILE", "m3")]
     [InlineData("deploy --batch 3 --max-unavailable 3 FILE", "m1")]
@@ -108,6 +109,7 @@ public sealed class PrimaryTests
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(CheckPrimary)]
     [InlineData("")]
     public void A_deployment_that_leaves_only_standbys_is_restored_and_the_corrected_one_succeeds(string before)

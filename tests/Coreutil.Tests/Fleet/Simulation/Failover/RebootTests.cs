@@ -14,6 +14,7 @@ public sealed class RebootTests : IDisposable
     private Operation Reboot => Fleet.Registry.LastReboot!;
 
     [Theory]
+    [SlowTest]
     [InlineData("")]
     [InlineData("Conflicts=web@*")]
     public void All_machines_reboot_in_turn_with_the_primary_last_and_the_instances_end_spread(string demands)
@@ -43,6 +44,7 @@ public sealed class RebootTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(1)]
     [InlineData(20)]
     public void Each_machine_reboots_once_although_the_engine_is_killed_after_each_write(int secondsDown)
@@ -153,6 +155,7 @@ public sealed class RebootTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData(true)]
     [InlineData(false)]
     public void A_repeated_reboot_does_not_pass_an_outage_until_it_is_repaired_or_accepted(bool isRepaired)
@@ -220,6 +223,7 @@ public sealed class RebootTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void Outages_are_named_beforehand_and_need_a_yes()
     {
         _site.Members.Remove("m3");
@@ -304,6 +308,7 @@ public sealed class RebootTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("deploy FILE")]
     [InlineData("restart db@3")]
     public void Another_operation_stops_no_second_instance_beside_a_reboot(string command)

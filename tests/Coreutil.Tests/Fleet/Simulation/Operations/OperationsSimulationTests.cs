@@ -11,6 +11,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     public void No_seed_lets_an_operation_harm_a_service() => _seeds.AssertNoneFails(SeedsByDefault);
 
     [Fact]
+    [SlowTest]
     public void A_seed_replays_exactly()
     {
         var once = _seeds.TraceOf(3);
@@ -21,6 +22,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the fleet, a later one may be needed.</param>
     [Theory]
+    [SlowTest]
     [InlineData("available", nameof(Mistake.PassEveryCheck), 38)]
     [InlineData("available", nameof(Mistake.StopTheNeighbours), 6)]
     [InlineData("restored", nameof(Mistake.EndARestoreEarly), 2)]

@@ -6,9 +6,11 @@ public sealed class WantedSimulationTests(ITestOutputHelper output)
     private readonly SeedRuns _seeds = new("wanted", cluster => new WantedWorld(cluster), output);
 
     [Fact]
+    [SlowTest]
     public void No_seed_leaves_a_wanted_service_down_or_starts_a_stopped_one() => _seeds.AssertNoneFails(seedsByDefault: 4);
 
     [Theory]
+    [SlowTest]
     [InlineData(470163)]
     [InlineData(470184)]
     public void A_retry_does_not_start_a_wanted_unit_during_its_unload(int seed) =>
@@ -19,6 +21,7 @@ public sealed class WantedSimulationTests(ITestOutputHelper output)
         Assert.DoesNotContain(_seeds.TraceOf(530052), line => line.Contains("FAILED", StringComparison.Ordinal));
 
     [Theory]
+    [SlowTest]
     [InlineData("back", nameof(Mistake.ForgetWhyUnitsEnd))]
     [InlineData("held", nameof(Mistake.BlameTheDependency))]
     [InlineData("pulled", nameof(Mistake.BlameTheDependency))]

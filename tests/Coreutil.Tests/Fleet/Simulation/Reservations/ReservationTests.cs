@@ -54,6 +54,7 @@ public sealed class ReservationTests : IDisposable
     }
 
     [Fact]
+    [SlowTest]
     public void A_move_of_data_holds_only_its_application_and_its_destination()
     {
         StartProduction();
@@ -109,6 +110,7 @@ public sealed class ReservationTests : IDisposable
     }
 
     [Theory]
+    [SlowTest]
     [InlineData("Sticky=true", "StateDirectory=db\n", "data state:db")]
     [InlineData("Sticky=true", "StateDirectory=db/inner\n", "data state:db")]
     [InlineData(Route, "", "route a.test")]

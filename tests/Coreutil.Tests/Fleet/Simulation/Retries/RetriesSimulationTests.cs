@@ -8,6 +8,7 @@ public sealed class RetriesSimulationTests(ITestOutputHelper output)
     private const int SeedsByDefault = 3;
 
     [Fact]
+    [SlowTest]
     public void No_seed_makes_a_second_attempt_unsafe() =>
         new SeedRuns("retries", cluster => new RetriesWorld(cluster), output).AssertNoneFails(SeedsByDefault);
 }

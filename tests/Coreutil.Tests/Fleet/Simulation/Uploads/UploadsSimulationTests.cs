@@ -8,6 +8,7 @@ public sealed class UploadsSimulationTests(ITestOutputHelper output)
     private readonly SeedRuns _seeds = new("uploads", cluster => new UploadsWorld(cluster), output);
 
     [Fact]
+    [SlowTest]
     public void No_seed_loses_the_files_of_a_deployment() => _seeds.AssertNoneFails(seedsByDefault: 4);
 
     [Theory]

@@ -69,6 +69,7 @@ public sealed class RandomUserTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [SlowTest]
     public void The_user_succeeds_with_each_changing_command_and_each_setting()
     {
         var commands = FleetctlApplet.CreateCommand(new(new Screen().Context)).Subcommands.SelectMany(NamesOf);
@@ -90,6 +91,7 @@ public sealed class RandomUserTests(ITestOutputHelper output)
 
     /// <param name="first">A seed that reveals the mistake at once. After a change of the user, a later one may be needed.</param>
     [Theory]
+    [SlowTest]
     [InlineData(nameof(Mistake.StopTheNeighbours), "neighbour:", 5)]
     [InlineData(nameof(Mistake.PassEveryCheck), "endpoint:", 230)]
     [InlineData(nameof(Mistake.KeepOldCredentials), "result:", 229)]
