@@ -27,6 +27,9 @@ internal static class RestartCommand
 
         /// <inheritdoc cref="UnitArguments.IsOfApp"/>
         public bool IsOfApp { get; init; }
+
+        /// <summary>The user has named an application, and none of its units.</summary>
+        public bool IsWholeApp { get; init; }
     }
 
     public static Command Create(FleetctlSession session)
@@ -58,6 +61,7 @@ internal static class RestartCommand
                 {
                     Limits = limits.Read(parsed),
                     IsOfApp = app.Read(parsed) is not null,
+                    IsWholeApp = app.Read(parsed) is not null && parsed.GetRequiredValue(units).Length == 0,
                 },
                 (machine, unit, stop) => new MachineCommands(connection, session.Context, port.Read(parsed))
                     .RunAsync(machine, ["systemctl", "restart", unit], stop),
@@ -90,7 +94,8 @@ internal static class RestartCommand
             var run = new StartRun(api, context, request.Policy, cancel);
             foreach (string[] units in names.Chunk(OperationRequest.MaxUnits))
             {
-                await run.RunAsync(new(OperationKind.Restart) { Units = units, Limits = request.Limits });
+                var restart = new OperationRequest(OperationKind.Restart) { Units = units, Limits = request.Limits };
+                await run.RunAsync(restart with { OnlyServices = request.IsWholeApp });
             }
 
             return request.Policy.IsWatching ? await FinalState.JudgeAsync(api, context, names, cancel) : ExitCode.Success;

@@ -58,7 +58,11 @@ internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy 
 
     private async Task TellRestartAsync(OperationStep step)
     {
-        if (step.Action == StepAction.Skip)
+        if (step is { Action: StepAction.Skip, Note: { } reason })
+        {
+            await context.Error.WriteLineAsync($"Unit {step.Unit} was not restarted, because {reason}.");
+        }
+        else if (step.Action == StepAction.Skip)
         {
             await context.Error.WriteLineAsync($"Unable to restart unit {step.Unit} in state inactive");
         }

@@ -31,6 +31,12 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
         foreach (string name in request.Units.Distinct().OrderBy(name => !down.Contains(name)))
         {
             var job = state.Jobs[name];
+            if (request.OnlyServices && job is not { TargetState: TargetState.Launched, Requirements.IsOneTime: false })
+            {
+                steps.Add(OperationStep.Skip(name, "it is no longer a launched service"));
+                continue;
+            }
+
             if (job is { IsGlobal: true, TargetState: not TargetState.Launched })
             {
                 return ([], $"{name} is global and not launched: start it");

@@ -33,6 +33,10 @@ public sealed record OperationRequest(OperationKind Kind)
 
     public bool IsDryRun { get; init; }
 
+    /// <summary>A restart skips what is no launched service. Another command may have changed a unit since the client chose it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool OnlyServices { get; init; }
+
     /// <summary>A reboot skips the machines that need none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool OnlyIfRequired { get; init; }

@@ -135,6 +135,19 @@ public sealed class OperationStagesTests
     }
 
     [Theory]
+    [InlineData(TargetState.Launched, "", "Stop Start")]
+    [InlineData(TargetState.Loaded, "", "Skip")]
+    [InlineData(TargetState.Launched, "Once=true", "Skip")]
+    public void The_restart_of_an_application_starts_nothing_that_has_stopped_being_a_service(TargetState target, string more, string steps)
+    {
+        _fleet.Add("web@1", Text("web", more), on: "m1", target);
+
+        var planned = Plan(_restart with { OnlyServices = true }).Pending;
+
+        Assert.Equal(steps, string.Join(' ', planned.Select(step => step.Action)), ignoreCase: true);
+    }
+
+    [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 300)]
     public void A_restart_waits_for_a_failed_sibling_unless_it_is_immediate(bool isImmediate, int timeout)
