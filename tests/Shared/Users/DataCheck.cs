@@ -144,7 +144,7 @@ internal sealed class DataCheck
             return;
         }
 
-        foreach (var use in step.After.Starts.Where(start => step.Order.Units.Contains(start.Unit)))
+        foreach (var use in step.Order.Units.SelectMany(unit => FindStartsOnDataOf(unit, step.After)))
         {
             _chosen[use.Data] = step.Order.Machine;
         }
@@ -176,6 +176,22 @@ internal sealed class DataCheck
         var unused = siblings.Where(use => !step.After.Running.Any(heir => heir.Data == use.Data));
         var left = unused.FirstOrDefault(use => string.CompareOrdinal(use.Unit, unit.Name) < 0 && step.After.Find(use.Unit) is null);
         return left is null || _chosen.ContainsKey(left.Data) ? null : $"number: {start} is new, while nothing uses the data of {left}";
+    }
+
+    /// <summary>A renamed unit that has not run yet has its data from the starts under its earlier name.</summary>
+    private static ProgramStart[] FindStartsOnDataOf(string name, Sight sight)
+    {
+        var own = Array.FindAll(sight.Starts, start => start.Unit == name);
+        if (own.Length > 0 || sight.Find(name) is not { Owner: { } app } unit || !name.Has($"{app}-"))
+        {
+            return own;
+        }
+
+        return Array.FindAll(sight.Starts, start => start.Unit.Has($"{app}-") && IsSameData(start));
+
+        bool IsSameData(ProgramStart start) => start.Tag.Data == unit.Tag.Data && InstanceOf(start.Unit) == InstanceOf(name);
+
+        static string? InstanceOf(string unit) => unit.Split('@').ElementAtOrDefault(1);
     }
 
     private string? FindLoss(ProgramStart start, Step step)
