@@ -16,7 +16,7 @@ seeds-fleet    simulate --target fleet --seeds 100
 seeds-user     simulate --target user --seeds 200; simulate --target user-nodes --seeds 4
 replay         simulate --target replay
 seeds-input    fuzz --target template; fuzz --target snapshot; fuzz --target unitd; fuzz --target ingress
-seeds-systemd  fuzz --target scenarios
+seeds-systemd  fuzz --target scenarios --seed 1:120
 mistakes       simulate --target mistakes
 repetitions    soak --target repetitions
 crashes        soak

@@ -99,7 +99,7 @@ public sealed class StageTests : IDisposable
             """);
 
         string[] verbs = named.TrimEnd().Split('\n');
-        Assert.All(verbs, verb => Assert.Matches($@" {Regex.Escape(verb)}( --(limit|rounds) \w+)?[;\n]", stages));
+        Assert.All(verbs, verb => Assert.Matches($@" {Regex.Escape(verb)}( --(limit|rounds|seed) [\w:]+)?[;\n]", stages));
     }
 
     private string[] ListTests() => Array.FindAll(_repository.Calls, call => call.StartsWith("Coreutil.", StringComparison.Ordinal));

@@ -29,6 +29,7 @@ internal static class ObservationReader
         string result = File.ReadAllText($"{directory}/result");
         string[] units = [.. scenario.ObservedUnits];
         string lines = string.Concat(units.Select(unit => $"{unit}: {string.Join(' ', Distinct(StatesOf(unit)))}\n"));
+        lines = scenario.IsRandom ? WithoutPausesOfSocket(lines) : lines;
         string[] trace = File.Exists($"{directory}/trace") ? File.ReadAllLines($"{directory}/trace") : [];
         string journal = string.Concat(
             units.SelectMany(unit => WithoutChance(journalOf(scenario.FullName(unit))).Select(line => $"{unit}: {line}\n")));
@@ -42,6 +43,10 @@ internal static class ObservationReader
         string Plain(string text) => text.Replace($"{scenario.Name}-", "", StringComparison.Ordinal)
             .Replace($"/t/{manager}/", "/t/", StringComparison.Ordinal);
     }
+
+    /// <summary>docs/reference/differences.md: "A socket is <c>listening</c> for a moment".</summary>
+    private static string WithoutPausesOfSocket(string states) =>
+        Regex.Replace(states, "active/running( active/listening active/running)*( active/listening(?= failed))?", "active/running");
 
     /// <summary>systemd reports inactive/dead when it loads a unit. The comparison begins after that.</summary>
     private static IEnumerable<string> Distinct(List<string> states) =>
@@ -104,7 +109,8 @@ internal static class ObservationReader
 
     /// <summary>unitd reports faults of a unit file in <c>status</c> and <c>verify</c>. systemd logs them at each load.</summary>
     private static bool IsAboutTheFile(string text) =>
-        text.StartsWith("/etc/systemd/", StringComparison.Ordinal) || Regex.IsMatch(text, "(Refusing|unit will not be started)\\.$");
+        text.StartsWith("/etc/systemd/", StringComparison.Ordinal) || Regex.IsMatch(text, "(Refusing|unit will not be started)\\.$")
+        || text.Contains("= has no effect in combination with ", StringComparison.Ordinal);
 
     /// <summary>unitd also names the missing environment file, which systemd does not.</summary>
     private static IEnumerable<string> JournalOfUnitd(string file) => !File.Exists(file) ? [] : File.ReadLines(file)

@@ -19,7 +19,8 @@ internal static class RandomScenarios
 
         int count = words.Length > 1 ? int.Parse(words[1], CultureInfo.InvariantCulture) : 40;
         var random = new Random(seed);
-        return [.. Enumerable.Range(0, count).Select(i => CreateOne(string.Create(CultureInfo.InvariantCulture, $"random-{seed}-{i}"), random))];
+        var names = Enumerable.Range(0, count).Select(i => string.Create(CultureInfo.InvariantCulture, $"random-{seed}-{i}"));
+        return [.. names.Select(name => CreateOne(name, random)).Where(scenario => !new DocumentedDifferences(scenario).Apply)];
     }
 
     private static Scenario CreateOne(string name, Random random)
@@ -31,7 +32,7 @@ internal static class RandomScenarios
             < 17 => RandomGroups.Create(random),
             _ => RandomTriggers.Create(random),
         };
-        return new Scenario(name, null, IsUnordered: true, BriefState: "deactivating/final-sigterm", units, steps);
+        return new Scenario(name, null, IsUnordered: true, BriefState: "deactivating/final-sigterm", units, steps) { IsRandom = true };
     }
 
     public static T Pick<T>(this Random random, params T[] choices) => choices[random.Next(choices.Length)];

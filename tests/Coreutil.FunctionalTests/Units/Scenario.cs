@@ -17,6 +17,9 @@ internal sealed record Scenario(string Name, string? Difference, bool IsUnordere
     /// <summary>A file of this machine that the scenario needs.</summary>
     public string? Needed { get; init; }
 
+    /// <summary>It was made from a seed, so it has no gates and cannot declare a difference.</summary>
+    public bool IsRandom { get; init; }
+
     public bool IsPossible => Needed is null || Path.Exists(Needed);
 
     /// <summary>True if a step makes the manager read all unit files again.</summary>
