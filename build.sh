@@ -269,7 +269,7 @@ options() {
     for entry in "${names[@]}"; do
       if [ "$1" = "--$entry" ] && [ $# -gt 1 ]; then printf -v "$entry" %s "$2"; shift 2; continue 2; fi
     done
-    fail "$verb takes $(printf -- '--%s VALUE ' "${names[@]}"), not $1"
+    fail "$verb takes$(printf -- ' --%s VALUE' "${names[@]}"), not $1"
   done
 }
 

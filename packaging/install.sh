@@ -9,7 +9,7 @@ usage: install.sh SOURCE [--public-key FILE] [--sha256 SUM] [--without-etcd] [--
        install.sh --uninstall [--purge] [--root DIR]
 
 SOURCE is the .tar.gz of coreutil, a directory with it, or the URL of either.
-The URL of a directory ends with a slash, and needs its list SHA256SUMS.
+End the URL of a directory with a slash. It needs the list SHA256SUMS.
 Of several versions in a directory, the highest one is installed.
 The files go to /usr, or to /opt if /usr is read-only.
 
@@ -96,16 +96,21 @@ verify_list() {
   tr -d '\000\r' <"$public_key" | LC_ALL=C sed 's/#.*//' | LC_ALL=C grep -aoE '(ssh|ecdsa|sk)-[-a-z0-9@.]+ +AAAA[A-Za-z0-9+/=]+' |
     sed 's/^/coreutil /' >"$work/signers"
   [ -s "$work/signers" ] || fail "$public_key has no public key of ssh: name a file with a line such as 'ssh-ed25519 AAAA...'"
-  copy "$1/SHA256SUMS.sig" "$work/list.sig" || fail "cannot read $1/SHA256SUMS.sig: only './build.sh release' signs its packages"
+  copy "$1/SHA256SUMS.sig" "$work/list.sig" ||
+    fail "cannot read $1/SHA256SUMS.sig: the release is unsigned or incomplete, so ask its publisher"
+  grep -q 'BEGIN SSH SIGNATURE' "$work/list.sig" || fail "$1/SHA256SUMS.sig is no signature: $not_the_file"
   ssh-keygen -Y verify -f "$work/signers" -I coreutil -n coreutil-release -s "$work/list.sig" <"$work/list" >"$work/said" 2>&1 ||
-    fail "$public_key has not signed $1/SHA256SUMS: check the key, and install nothing if it is right. ssh-keygen says:
-$(cat "$work/said")"
+    fail "$public_key has not signed $1/SHA256SUMS: it is another key, or the list has changed. Install nothing until you know which.
+ssh-keygen says: $(cat "$work/said")"
 }
 
 # Takes the archive's checksum from the release's list, and for a directory also its name.
 choose_from_list() {
+  not_the_file='check the URL, and that the server sends the files unchanged'
+  is_url "$source" || [ -e "$source" ] || fail "$source does not exist: name a file, a directory, or a URL that begins with https://"
   if is_directory; then directory=${source%/} name=''; else directory=$(dirname "$source") name=${source##*/}; fi
-  copy "$directory/SHA256SUMS" "$work/list" || fail "cannot read $directory/SHA256SUMS: name a directory that './build.sh release' has made"
+  copy "$directory/SHA256SUMS" "$work/list" || fail "cannot read $directory/SHA256SUMS: check that this is the place of a signed release"
+  grep -aqE '^[0-9a-f]{64} ' "$work/list" || fail "$directory/SHA256SUMS is no list of checksums: $not_the_file"
   [ -z "$public_key" ] || verify_list "$directory"
   [ -n "$name" ] || name=$(grep -aoE " coreutil-[0-9.]+-$runtime\.tar\.gz\$" "$work/list" | cut -c 2- | sort -V | tail -n 1)
   listed=$(name=$name awk '$2 == ENVIRON["name"] && NF == 2 { print $1; exit }' "$work/list")
@@ -129,7 +134,7 @@ fetch() {
     command -v curl >/dev/null || fail "a download needs curl"
     [ -n "$sum$public_key" ] || [ "${source%%:*}" = https ] ||
       fail "the network can change both the archive and its checksum with http: use https, or give --public-key or --sha256"
-    verb=download
+    verb=download source=$(printf %s "$source" | sed 's/ *$//; s/ /%20/g')
     [ ! -t 2 ] || meter=--progress-bar
   fi
   if [ -n "$public_key" ] || { is_url "$source" && is_directory; }; then
@@ -137,12 +142,14 @@ fetch() {
   elif is_directory; then
     choose_from_directory
   fi
-  copy "$source" "$work/archive" $meter || fail "cannot $verb $source"
+  copy "$source" "$work/archive" $meter || fail "cannot $verb $source to $work: check both, or set TMPDIR"
   [ -n "$sum" ] || copy "$source.sha256" "$work/sum" ||
     fail "cannot $verb $source.sha256: give the checksum with --sha256, or end the URL of a directory with a slash"
   [ -n "$sum" ] || read -r sum _ <"$work/sum" || [ -n "$sum" ] || fail "$source.sha256 is empty: give the checksum with --sha256"
   found=$(sha256sum <"$work/archive" | cut -d' ' -f1)
-  [ "$found" = "$sum" ] || fail "the checksum of $source is $found and not $sum: download it again, and install nothing if this repeats"
+  advice='download it again, and install nothing if this repeats'
+  case $source in *.tar.gz) ;; http*) advice="end the URL of a directory with a slash, or $advice" ;; esac
+  [ "$found" = "$sum" ] || fail "the checksum of $source is $found and not $sum: $advice"
   [ -z "$public_key" ] || echo "${source##*/} is signed by $public_key."
 }
 
@@ -150,7 +157,8 @@ fetch() {
 unpack() {
   tree=$work/tree
   mkdir -p "$tree/$prefix"
-  tar -C "$tree/$prefix" --strip-components=1 --no-same-owner -xzf "$work/archive" || fail "cannot unpack $source in $work"
+  tar -C "$tree/$prefix" --strip-components=1 --no-same-owner -xzf "$work/archive" ||
+    fail "cannot unpack $source in $work: if that is full, set TMPDIR"
   check_architecture "$tree/$prefix/bin/coreutil"
   # The recipes are for the computer that deploys them.
   rm -rf "$tree/$prefix/share/doc/coreutil/examples"

@@ -12,7 +12,11 @@ internal sealed record Archive(string Name, string Sum);
 internal sealed partial record Release(ReleaseSource Source, Version Version, string Installer, Archive[] Archives)
 {
     private const string ListName = "SHA256SUMS";
+    private const string SignatureName = "SHA256SUMS.sig";
     private const string InstallerName = "install.sh";
+
+    /// <summary>Some servers answer with a page of HTML for a missing file, or compress a file unasked.</summary>
+    private const string NotTheFile = "check the URL, and that the server sends the files unchanged";
 
     /// <summary>Reads a local directory, in which each archive has its checksum in a file beside it.</summary>
     /// <exception cref="IOException">The directory is no release.</exception>
@@ -38,14 +42,18 @@ internal sealed partial record Release(ReleaseSource Source, Version Version, st
     public static async Task<Release> ReadListedAsync(ReleaseSource source, ReleaseSigners? signers, CancellationToken cancel)
     {
         byte[] list = await source.ReadAsync(ListName, cancel);
-        if (signers is not null)
-        {
-            byte[] signature = await source.ReadAsync($"{ListName}.sig", cancel);
-            await signers.VerifyAsync(list, signature, source.Describe(ListName), cancel);
-        }
-
         var lines = TextFile.Decode(list, ListName).Lines.Select(line => ListLine().Match(line)).Where(line => line.Success);
         Archive[] files = [.. lines.Select(line => new Archive(line.Groups["name"].Value, line.Groups["sum"].Value))];
+        if (files.Length == 0)
+        {
+            throw new ReleaseException($"{source.Describe(ListName)} is no list of checksums: {NotTheFile}");
+        }
+
+        if (signers is not null)
+        {
+            await signers.VerifyAsync(list, await ReadSignatureAsync(source, cancel), source.Describe(ListName), cancel);
+        }
+
         var highest = FindHighest(files.Select(file => file.Name));
         var listed = Array.Find(files, file => file.Name == InstallerName);
         if (highest is null || listed is null)
@@ -71,6 +79,17 @@ internal sealed partial record Release(ReleaseSource Source, Version Version, st
     {
         await using var file = await Source.OpenAsync(archive.Name, cancel);
         RequireSum(Source, archive, await SHA256.HashDataAsync(file, cancel));
+    }
+
+    private static async Task<byte[]> ReadSignatureAsync(ReleaseSource source, CancellationToken cancel)
+    {
+        byte[] signature = await source.ReadAsync(SignatureName, cancel);
+        if (!signature.AsSpan().StartsWith("-----BEGIN SSH SIGNATURE-----"u8))
+        {
+            throw new ReleaseException($"{source.Describe(SignatureName)} is no signature: {NotTheFile}");
+        }
+
+        return signature;
     }
 
     private static Version? FindHighest(IEnumerable<string> names) =>

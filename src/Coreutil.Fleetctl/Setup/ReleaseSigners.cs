@@ -23,7 +23,7 @@ internal sealed partial record ReleaseSigners(string KeyFile, string[] Keys)
     public static ReleaseSigners Read(string file)
     {
         var lines = ReadLines(file).Select(line => line.Split('#')[0]);
-        string[] keys = [.. lines.Select(line => PublicKey().Match(line)).Where(key => key.Success).Select(key => key.Value)];
+        string[] keys = [.. lines.SelectMany(line => PublicKey().Matches(line)).Select(key => key.Value)];
         if (keys.Length == 0)
         {
             throw new ReleaseException($"{file} has no public key of ssh: name a file with a line such as 'ssh-ed25519 AAAA...'");
@@ -47,9 +47,9 @@ internal sealed partial record ReleaseSigners(string KeyFile, string[] Keys)
             var result = await _keygen.WithInput(signed).CaptureAsync(arguments, cancel);
             if (result.ExitCode != 0)
             {
-                string advice = "check the key, and install nothing if it is right";
+                string advice = "it is another key, or the list has changed. Install nothing until you know which";
                 string said = $"{result.Errors}{result.Output}".Trim().ReplaceLineEndings("\n");
-                throw new ReleaseException($"{KeyFile} has not signed {name}: {advice}. ssh-keygen says:\n{said}");
+                throw new ReleaseException($"{KeyFile} has not signed {name}: {advice}.\nssh-keygen says: {said}");
             }
         }
         finally

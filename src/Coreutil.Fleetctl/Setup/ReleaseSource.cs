@@ -13,7 +13,7 @@ internal sealed class ReleaseSource : IDisposable
 
     private const long LargestArchive = 500_000_000;
     private const int BufferBytes = 1 << 16;
-    private const string Expected = "name a directory that './build.sh release' has made";
+    private const string Expected = "check that this is the place of a signed release, and that its upload is complete";
 
     private static readonly TimeSpan _longestSilence = TimeSpan.FromMinutes(1);
 
@@ -33,7 +33,12 @@ internal sealed class ReleaseSource : IDisposable
 
         if (!Uri.TryCreate(value, UriKind.Absolute, out _url) || _url.Scheme is not ("http" or "https") || _url.Query.Length > 0)
         {
-            throw new ReleaseException("--release takes a directory, or its URL with http or https and without a query");
+            throw new ReleaseException("--release takes a URL with http or https and no query. In its password, write @ as %40");
+        }
+
+        if (_url.AbsolutePath.EndsWith(".tar.gz", StringComparison.Ordinal))
+        {
+            throw new ReleaseException("--release takes the URL of the release's directory: leave out the name of the archive");
         }
 
         Location = _url.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped).TrimEnd('/');

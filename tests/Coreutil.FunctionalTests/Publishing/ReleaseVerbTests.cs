@@ -9,7 +9,7 @@ public sealed class ReleaseVerbTests : IDisposable
         sed -i '/^verb=/i . ./fakes' build.sh
         cat >fakes <<'END'
         package() { mkdir -p out/release; ls >"out/release/coreutil-$2.tar.gz"; touch out/release/install.sh; }
-        package_client() { touch out/release/fleetctl-macos.tar.gz{,.sha256}; }
+        package_client() { cd out/release; touch fleetctl-macos.tar.gz; sha256sum fleetctl-* >fleetctl-macos.tar.gz.sha256; }
         audit() { return "${AUDIT:-0}"; }
         END
         printf '%s\n' out ignored >.gitignore

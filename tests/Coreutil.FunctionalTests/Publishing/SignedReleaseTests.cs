@@ -50,6 +50,7 @@ public sealed class SignedReleaseTests : IAsyncLifetime
     [InlineData("$https/ --public-key key.pub")]
     [InlineData("$https/")]
     [InlineData("$http/ --public-key <(cat other.pub key.pub)")]
+    [InlineData("\"$http/ \" --public-key <(tr -d '\\n' <other.pub; cat key.pub)")]
     public async Task Both_take_the_highest_version_of_a_good_release(string source)
     {
         var (script, setup) = await InstallAsync(source);
@@ -67,10 +68,11 @@ public sealed class SignedReleaseTests : IAsyncLifetime
     [InlineData("echo >>release/SHA256SUMS", "key.pub has not signed")]
     [InlineData("$root/packaging/sign.sh release other", "key.pub has not signed")]
     [InlineData("rm release/*.sig; ssh-keygen -Y sign -n git -f key release/SHA256SUMS", "key.pub has not signed")]
-    [InlineData(": >release/SHA256SUMS.sig", "key.pub has not signed")]
+    [InlineData("echo '<html>' >release/SHA256SUMS.sig", "SHA256SUMS.sig is no signature")]
+    [InlineData("gzip release/SHA256SUMS; mv release/SHA256SUMS{.gz,}", "SHA256SUMS is no list of checksums")]
     [InlineData("sed -i 's/^/# /' key.pub; cat other.pub >>key.pub", "key.pub has not signed")]
     [InlineData("rm release/SHA256SUMS.sig", "SHA256SUMS.sig")]
-    [InlineData("rm release/SHA256SUMS", "'./build.sh release'")]
+    [InlineData("rm release/SHA256SUMS", "the place of a signed release")]
     [InlineData("cp key key.pub", "key.pub has no public key")]
     [InlineData(": >key.pub", "key.pub has no public key")]
     [InlineData("rm key.pub", "cannot read the public key")]
@@ -148,15 +150,15 @@ public sealed class SignedReleaseTests : IAsyncLifetime
         Assert.DoesNotContain("sesame", script.Error + setup.Error, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_failed_signing_leaves_no_list_and_can_be_repeated()
+    [Theory]
+    [InlineData("mv key key.away", "cannot sign with key")]
+    [InlineData("cd release; sha256sum *1.9.0*.gz >coreutil-1.9.0-linux-x64.tar.gz.sha256; echo >>*1.9.0*.gz; cd ..", "has changed")]
+    public async Task A_failed_signing_leaves_the_earlier_signature(string change, string reason)
     {
-        var failed = await RunAsync("cp key.pub lonely.pub; SSH_AUTH_SOCK= $root/packaging/sign.sh release lonely.pub");
-        string[] left = Directory.GetFiles(_directory["release"], "SHA256SUMS*");
-        (await RunAsync(Sign)).Of(Sign);
+        var failed = await RunAsync($"{change}; SSH_AUTH_SOCK= {Sign}");
 
-        Assert.NotEqual(0, failed.ExitCode);
-        Assert.Empty(left);
+        AssertRefused(failed, reason);
+        Assert.Equal(2, Directory.GetFiles(_directory["release"], "SHA256SUMS*").Length);
         (await InstallAsync("release --public-key key.pub")).Script.Of("install.sh");
     }
 
