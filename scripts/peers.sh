@@ -11,7 +11,7 @@ system_peers=(
   chromium=chromium npm=/usr/bin/npm curl=/usr/bin/curl openssl=openssl strace=strace jq=jq zsh=zsh fish=fish tmux=tmux git=git zip=zip
   'postgresql=/usr/lib/postgresql/*/bin/postgres' patroni=patroni xz-utils=xz zstd=zstd bzip2=bzip2 nghttp2-client=h2load
   python3-etcd=/usr/lib/python3/dist-packages/etcd python3-etcd3=/usr/lib/python3/dist-packages/etcd3
-  mkdocs=/usr/bin/mkdocs mkdocs-material=/usr/share/mkdocs/themes/material mandoc=mandoc
+  mkdocs=/usr/bin/mkdocs mkdocs-material=/usr/share/doc/mkdocs-material mandoc=mandoc
 )
 
 # What the failover guide installs on each member, and the peers of its tests.

@@ -66,7 +66,7 @@ audit() {
 # The verb docs. Debian's Python is named, because another one in PATH would lack Debian's modules.
 make_site() {
   [ $# = 0 ] || fail "docs takes no arguments"
-  need mkdocs=/usr/bin/mkdocs mkdocs-material=/usr/share/mkdocs/themes/material mandoc=mandoc
+  need mkdocs=/usr/bin/mkdocs mkdocs-material=/usr/share/doc/mkdocs-material mandoc=mandoc
   rm -rf "$out/site-source"
   /usr/bin/python3 -B scripts/site/collect.py "$out/site-source"
   /usr/bin/mkdocs build --strict --config-file "$out/site-source/mkdocs.yml" --site-dir "$out/site"
