@@ -69,10 +69,19 @@ public sealed partial class EtcdRegistry
             }
 
             string json = OperationJson.WriteRuns(wanted);
-            if (await keys.SwapAsync(paths.Runs(name), found, json, cancel) > 0)
+            if (await keys.SwapAsync(paths.Runs(name), found, json, cancel) == 0)
             {
-                return wanted;
+                continue;
             }
+
+            // A first record can be written just after the unit was destroyed. It must not stay for the next unit of this name.
+            if (found is null && !(await ReadJobKeysAsync(name, cancel)).ContainsKey(paths.JobObject(name)))
+            {
+                await TryDeleteAsync(paths.Runs(name), new(PrevValue: json), cancel);
+                return null;
+            }
+
+            return wanted;
         }
 
         throw new InvalidDataException($"another machine keeps changing the runs of {name}");

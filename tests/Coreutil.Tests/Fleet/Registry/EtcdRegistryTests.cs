@@ -35,6 +35,22 @@ public sealed class EtcdRegistryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_record_of_runs_that_meets_the_removal_of_its_unit_does_not_stay()
+    {
+        await _registry.CreateJobAsync("a.service", _unit, TargetState.Launched, CancellationToken.None);
+        _keys.Writing = (_, cancel) =>
+        {
+            _keys.Writing = null;
+            return _registry.DestroyJobAsync("a.service", cancel);
+        };
+
+        var record = await _registry.ChangeRunsAsync("a.service", found => found with { Withdrawn = "hash" }, CancellationToken.None);
+
+        Assert.Null(record);
+        Assert.Null(_keys["/_coreos.com/fleet/job/a.service/x-runs"]);
+    }
+
+    [Fact]
     public async Task A_job_has_the_upstream_format()
     {
         await _registry.CreateJobAsync("a.service", _unit, TargetState.Loaded, CancellationToken.None);
