@@ -25,6 +25,9 @@ internal sealed class DataCheck
     // docs/reference/data.md: a copy is on record once its unit has the machine, also if the unit is only loaded.
     private readonly HashSet<(string Unit, string? Machine)> _loaded = [];
 
+    // Each unit as it was last listed, because a user can also choose the data of a destroyed one.
+    private readonly Dictionary<string, ListedUnit> _lastListed = [];
+
     /// <summary>Takes note of what the user has read.</summary>
     public void Read(string output, Sight sight)
     {
@@ -47,6 +50,7 @@ internal sealed class DataCheck
 
     public IEnumerable<string> Judge(Step step)
     {
+        Array.ForEach(step.After.Units, unit => _lastListed[unit.Name] = unit);
         var afterSecondChoice = FindStartAfterSecondChoice(step);
         Array.ForEach(step.Parts, part => Read(part.Output, step.After));
         Array.ForEach(afterSecondChoice is null ? step.Parts : step.Parts[..1], NoteOrder);
@@ -179,10 +183,10 @@ internal sealed class DataCheck
     }
 
     /// <summary>A renamed unit that has not run yet has its data from the starts under its earlier name.</summary>
-    private static ProgramStart[] FindStartsOnDataOf(string name, Sight sight)
+    private ProgramStart[] FindStartsOnDataOf(string name, Sight sight)
     {
         var own = Array.FindAll(sight.Starts, start => start.Unit == name);
-        if (own.Length > 0 || sight.Find(name) is not { Owner: { } app } unit || !name.Has($"{app}-"))
+        if (own.Length > 0 || _lastListed.GetValueOrDefault(name) is not { Owner: { } app } unit || !name.Has($"{app}-"))
         {
             return own;
         }
