@@ -20,8 +20,8 @@ internal sealed class GuestRule : IAdmissionRule
 
         var all = outcome.Units.Values.Where(job => !job.IsExtra).ToLookup(IsGuest);
         var changed = outcome.Changed.ToLookup(IsGuest);
-        return JudgeGuests(FindUnstated(changed[true], all[false]), proposal)
-            .Concat(FindUnstated(all[true], changed[false]).Where(one => one.Harm is not null).Select(one => JudgeOwner(one, proposal)));
+        var harmful = FindUnstated(all[true].Concat(FindComingGuests(proposal)), changed[false]).Where(one => one.Harm is not null);
+        return JudgeGuests(FindUnstated(changed[true], all[false]), proposal).Concat(harmful.Select(one => JudgeOwner(one, proposal)));
 
         bool IsGuest(Job job) => proposal.FindPreviewOf(job) is not null;
 
@@ -33,6 +33,16 @@ internal sealed class GuestRule : IAdmissionRule
                 .DistinctBy(one => (one.Guest.App, one.Kind, one.Name, one.Harm is null ? "" : one.Risk)),
         ];
     }
+
+    /// <summary>Returns the units as the running deployments of other previews will make them. Those were admitted earlier.</summary>
+    private static IEnumerable<Job> FindComingGuests(Proposal proposal) =>
+        from deployment in proposal.Before.OpenDeployments
+        let app = deployment.Plan.App
+        where !deployment.IsRestoring && app != proposal.App && proposal.Before.FindPreview(app) is not null
+        from step in deployment.Plan.Steps
+        let file = proposal.Before.FindFile(step.To)
+        where file is not null
+        select Job.Planned(step.Unit, file, step.Target) with { App = app };
 
     private static IEnumerable<Violation> JudgeGuests(Sharing[] unstated, Proposal proposal)
     {

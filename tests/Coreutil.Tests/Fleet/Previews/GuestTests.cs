@@ -278,6 +278,18 @@ public sealed class GuestTests : IDisposable
         Assert.Contains(Assert.Single(_fleet.Registry.Data.Records).Uses, use => use.Unit == "shop-db.service");
     }
 
+    [Fact]
+    public void Production_is_warned_of_a_route_that_the_running_deployment_of_a_preview_has_not_reached_yet()
+    {
+        string web = Text("v9", "Port=auto\nRoute=http://shop.test/checkout", "[Unit]\nAfter=db.service\n");
+        _fleet.Hold($"{_fleet.Deploy("pr", ("db", Text("db")), ("web", web))} --expire 2h");
+        Assert.False(_fleet.Registry.Jobs.ContainsKey("pr-web.service"));
+
+        string output = _fleet.Proceeds(_fleet.Deploy("shop", ("web", Text("v1", Site))));
+
+        output.Says("it takes the visitors of shop.test");
+    }
+
     private string Preview(string text) => $"{_fleet.Deploy("pr", ("web", text))} --expire 2h";
 
     private void StartProduction()
