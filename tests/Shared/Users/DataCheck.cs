@@ -171,7 +171,10 @@ internal sealed class DataCheck
             return $"volume: {start} has left the data of {former} without a word";
         }
 
-        if (_newest.ContainsKey(start.Data) || step.Order.Verb is not ("deploy" or "scale") || step.Before.Find(unit.Name) is not null)
+        // A user who starts an instance by hand chooses its number, also beside the deployment of the other user.
+        bool isNamed = step.Other?.Order is { Verb: "start" } byHand && byHand.Units.Contains(unit.Name);
+        bool isNumberedByFleet = step.Order.Verb is "deploy" or "scale" && !isNamed;
+        if (_newest.ContainsKey(start.Data) || !isNumberedByFleet || step.Before.Find(unit.Name) is not null)
         {
             return null;
         }
