@@ -279,7 +279,8 @@ public static class DeploySteps
         }
 
         return FindHolder(old, state) is { } service
-            ? $"systemd starts no socket while its service runs: first deploy {service.Name} with Requires={old.Name}"
+            ? $"systemd starts no socket while its service runs: first deploy {service.Name} with Requires={old.Name}, "
+                + $"or run {Hint.Of("stop", service.Name)}"
             : null;
     }
 

@@ -94,6 +94,12 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
             return orders.For("destroy", unit);
         }
 
+        // A service that the user has started by hand keeps its socket from being replaced.
+        if (error.Has($"or run 'fleetctl stop {unit.Name}'"))
+        {
+            return orders.For("stop", unit);
+        }
+
         if (error.Has($"so destroy {unit.Name} first"))
         {
             return orders.For("destroy", unit);

@@ -341,6 +341,19 @@ public sealed class SequenceTests : IDisposable
         Assert.Equal("shop-peer=peer shop-web@1=v2", _fleet.Programs());
     }
 
+    [Fact]
+    public void A_socket_beside_its_started_service_is_replaced_after_the_advised_stop()
+    {
+        var service = ("report", Text("daemon"));
+        Type(Deploy(service, ("report.socket", "[Socket]\nListenStream=/run/a\n")), "start shop-report.service");
+        string release = Deploy(service, ("report.socket", "[Socket]\nListenStream=/run/b\n"));
+
+        _fleet.Expect(1, release).Says("or run 'fleetctl stop shop-report.service'");
+        Type("stop shop-report.service");
+
+        _fleet.Type(release).Says("Replaced shop-report.socket");
+    }
+
     private static string Database(string more = "", string directory = "db") =>
         Text("db", $"Sticky=true\n{more}", $"StateDirectory={directory}\n");
 
