@@ -32,7 +32,10 @@ internal sealed class DataCheck
     public void Read(string output, Sight sight)
     {
         _namedVolumes.UnionWith(_newest.Keys.Where(data => output.Has($"volume:{data} of ")));
-        var handedOver = sight.Starts.Where(start => output.Has($"={start.Data} has the data of the destroyed "));
+
+        // The warning names the application in place of the destroyed unit, if that had one.
+        var handedOver = sight.Starts.Where(start => output.Has($"={start.Data} has the data of the destroyed ")
+            || output.Has($"={start.Data} has the data of the application {start.Tag.App}, and the unit will use it"));
         _inherited.UnionWith(handedOver.Select(start => start.Serial));
         foreach (string line in output.Split('\n').Where(line => _warnings.Any(line.Has)))
         {
