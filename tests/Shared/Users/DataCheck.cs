@@ -41,6 +41,9 @@ internal sealed class DataCheck
         {
             var named = sight.Units.Select(unit => unit.Name).Concat(sight.Starts.Select(start => start.Unit));
             _warned.UnionWith(named.Where(line.Has));
+
+            // A deployment that is interrupted and then aborted warns of units that the user never sees listed.
+            _warned.UnionWith(line.Split(' ').Where(word => word.EndsWith(".service", StringComparison.Ordinal)));
         }
     }
 
