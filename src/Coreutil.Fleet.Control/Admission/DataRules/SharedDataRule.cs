@@ -10,16 +10,10 @@ namespace Coreutil.Fleet.Admission.DataRules;
 /// </summary>
 internal sealed class SharedDataRule : IAdmissionRule
 {
-    /// <param name="line">The setting with which both units name the data.</param>
-    public static string Describe(string unit, string line, string other, Outcome outcome)
-    {
-        string tie = DataView.AreSiblings(unit, other) ? "" : "tie them with MachineOf= in [X-Fleet], or ";
-        string text = $"{unit} shares {line} with {other}, but each machine has its own: "
-            + $"{tie}give each its own, with %i in the name or with Conflicts=";
-        return MayBeRenameOntoUnit(unit, other, outcome)
-            ? $"{text}. To rename {other}, destroy {unit} first, because only a new unit takes data over. Its own data stays"
-            : text;
-    }
+    public static string Describe(string unit, string line, string other) =>
+        $"{unit} shares {line} with {other}, but each machine has its own: "
+        + (DataView.AreSiblings(unit, other) ? "" : "tie them with MachineOf= in [X-Fleet], or ")
+        + "give each its own, with %i in the name or with Conflicts=";
 
     public static bool IsWriter(Job job) => job is { IsGlobal: false, Requirements: { IsSticky: true, IsOneTime: false } }
         && job.TargetState != TargetState.Inactive;
@@ -50,7 +44,7 @@ internal sealed class SharedDataRule : IAdmissionRule
                     string text = rival.Service == job.Service && harmed is null
                         ? $"{job.Name} shares {claim} with {rival.Name}, but each machine has its own: only instances on one machine "
                             + "see the same files, and %i in the name gives each instance its own"
-                        : Describe(job.Name, $"{claim}", rival.Name, outcome);
+                        : Describe(job.Name, $"{claim}", rival.Name);
 
                     // The two names of a rename may both be loaded, but the start of the second one is a new violation.
                     bool startsBesideOtherName = job.TargetState == TargetState.Launched && renames.Value.Contains((job.Name, rival.Name));
@@ -89,17 +83,6 @@ internal sealed class SharedDataRule : IAdmissionRule
         string[] parts = word.Split([$"/{claim.Path}/", "STATE_DIRECTORY"], count: 2, StringSplitOptions.None);
         return parts is [_, var below]
             && (below.Contains("%i", StringComparison.OrdinalIgnoreCase) || below.Contains("%n", StringComparison.OrdinalIgnoreCase));
-    }
-
-    /// <summary>True if the unit exists already, and the other one is of the same application, but has no file in its deployment.</summary>
-    private static bool MayBeRenameOntoUnit(string unit, string other, Outcome outcome)
-    {
-        if (outcome.Proposal is not { App: { } app, IsDeployment: true, Before.Jobs: var present } || !present.ContainsKey(unit))
-        {
-            return false;
-        }
-
-        return present.GetValueOrDefault(other)?.App == app && outcome.Changed.All(job => job.Name != other);
     }
 
     /// <summary>Returns both names of each earlier rename, in both orders. Those units have had the data only in turn.</summary>

@@ -18,10 +18,8 @@ internal sealed class ContainerTieRule : IAdmissionRule
             return [];
         }
 
-        var volumes =
-            from pair in FindUntied(outcome, container => container.NamedVolumes, NeedsTieForVolume)
-            let text = SharedDataRule.Describe(pair.Job, $"Volume={pair.Name}", pair.Other, outcome)
-            select new Violation($"{pair.Job} volume {pair.Name}", text);
+        var volumes = FindUntied(outcome, container => container.NamedVolumes, NeedsTieForVolume).Select(pair =>
+            new Violation($"{pair.Job} volume {pair.Name}", SharedDataRule.Describe(pair.Job, $"Volume={pair.Name}", pair.Other)));
 
         // The instances of one service need not meet in their network.
         var networks =

@@ -38,6 +38,12 @@ internal static class Renames
                 return ([], $"{new Rename(old, partial)}, but lacks {lacking}: keep that during the rename, or destroy {old.Name} first");
             }
 
+            if (complete.Length == 0 && FindPresentHeir(old, [.. byPresence[true]], snapshot) is { } present)
+            {
+                string advice = $"so destroy {present.Name} first. That deletes no data";
+                return ([], $"{new Rename(old, present)}, but only a new unit can do that, {advice}");
+            }
+
             if (WhyAmbiguous(old, complete, renames) is { } doubt)
             {
                 return ([], doubt);
@@ -142,6 +148,22 @@ internal static class Renames
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Returns a service that exists already, and whose new file names all data of the vanished one. It would write beside that, because
+    /// only a new unit gets a handover. Data that a remaining service has shared before says nothing about a successor.
+    /// </summary>
+    private static Job? FindPresentHeir(Job old, Job[] remaining, RegistrySnapshot snapshot)
+    {
+        var data = DataOf(old);
+        bool mayRun = old is { TargetState: not TargetState.Inactive, IsStopped: false };
+        if (!mayRun || data.Count == 0 || remaining.Any(job => DataOf(snapshot.Jobs[job.Name]).Overlaps(data)))
+        {
+            return null;
+        }
+
+        return Array.Find(remaining, job => !UnitName.IsTemplate(job.Name) && data.IsSubsetOf(DataOf(job)));
     }
 
     private static string? WhyAmbiguous(Job old, Job[] heirs, Dictionary<string, Rename> found)

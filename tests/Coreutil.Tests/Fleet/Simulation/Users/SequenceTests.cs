@@ -317,13 +317,15 @@ public sealed class SequenceTests : IDisposable
         output.Says("shop-pg.service gets the empty volume:shop-data, and not volume:data of db.service");
     }
 
-    [Fact]
-    public void A_rename_to_a_unit_that_exists_says_to_destroy_that_first_and_the_advice_works()
+    [Theory]
+    [InlineData("")]
+    [InlineData("MachineID=m1")]
+    public void A_rename_to_a_unit_that_exists_says_to_destroy_that_first_and_the_advice_works(string tie)
     {
-        Type(Deploy(("db", Database()), ("pg", Database(directory: "old"))));
+        Type(Deploy(("db", Database(tie)), ("pg", Database(tie, directory: "old"))));
 
-        _fleet.Expect(1, Deploy(("pg", Database()))).Says("To rename shop-db.service, destroy shop-pg.service first");
-        Type("destroy shop-pg", Deploy(("pg", Database())));
+        _fleet.Expect(1, Deploy(("pg", Database(tie)))).Says("only a new unit can do that, so destroy shop-pg.service first");
+        Type("destroy shop-pg", Deploy(("pg", Database(tie))));
 
         Assert.Equal(("shop-pg.service", "db"), (_fleet.Data.Uses[^1].Unit, Path.GetFileName(_fleet.Data.Uses[^1].Data)));
     }
