@@ -78,11 +78,14 @@ is_url() { case $1 in http://* | https://*) ;; *) return 1 ;; esac; }
 # copy FROM TO [OPTION]: copies a file or a URL. The option is for curl.
 copy() { if is_url "$1"; then download "${3:--sS}" -o "$2" "$1"; else cp "$1" "$2"; fi; }
 
-# Succeeds if the source is the directory of a release, and not an archive.
+# Succeeds if the source has a checksum of its own: in --sha256, or in the file beside it.
+has_own_checksum() { [ -n "$sum" ] || download -s "$source.sha256" | grep -aqE '^[0-9a-f]{64}( |$)'; }
+
+# Succeeds if the source is the directory of a release, and not an archive. The URL of an archive may end with a slash too.
 is_directory() {
   is_url "$source" || { [ -d "$source" ]; return; }
   case $source in
-    */) ;;
+    */) [ -n "$public_key" ] || ! has_own_checksum ;;
     *.tar.gz) return 1 ;;
     *) [ -n "$public_key" ] ;;
   esac
@@ -129,7 +132,7 @@ choose_from_directory() {
 
 # Copies the archive to $work and verifies the copy. The original could change after the check.
 fetch() {
-  verb=read meter=-sS
+  verb=read meter=-sS hint=''
   if is_url "$source"; then
     command -v curl >/dev/null || fail "a download needs curl"
     [ -n "$sum$public_key" ] || [ "${source%%:*}" = https ] ||
@@ -139,17 +142,16 @@ fetch() {
   fi
   if [ -n "$public_key" ] || { is_url "$source" && is_directory; }; then
     choose_from_list
-  elif is_directory; then
+  elif [ -d "$source" ]; then
     choose_from_directory
   fi
-  copy "$source" "$work/archive" $meter || fail "cannot $verb $source to $work: check both, or set TMPDIR"
-  [ -n "$sum" ] || copy "$source.sha256" "$work/sum" ||
-    fail "cannot $verb $source.sha256: give the checksum with --sha256, or end the URL of a directory with a slash"
+  case $source in *.tar.gz) ;; http*) hint='. The URL of a directory needs a slash at its end, and no --sha256' ;; esac
+  copy "$source" "$work/archive" $meter || fail "cannot $verb $source to $work: check both, or set TMPDIR$hint"
+  [ -n "$sum" ] || copy "$source.sha256" "$work/sum" || fail "cannot $verb $source.sha256: give the checksum with --sha256$hint"
   [ -n "$sum" ] || read -r sum _ <"$work/sum" || [ -n "$sum" ] || fail "$source.sha256 is empty: give the checksum with --sha256"
   found=$(sha256sum <"$work/archive" | cut -d' ' -f1)
-  advice='download it again, and install nothing if this repeats'
-  case $source in *.tar.gz) ;; http*) advice="end the URL of a directory with a slash, or $advice" ;; esac
-  [ "$found" = "$sum" ] || fail "the checksum of $source is $found and not $sum: $advice"
+  [ "$found" = "$sum" ] ||
+    fail "the checksum of $source is $found and not $sum: download it again, and install nothing if this repeats$hint"
   [ -z "$public_key" ] || echo "${source##*/} is signed by $public_key."
 }
 

@@ -24,9 +24,9 @@ internal sealed partial record Release(ReleaseSource Source, Version Version, st
     {
         string directory = source.Location;
         string[] paths = Directory.Exists(directory) ? Directory.GetFiles(directory, "coreutil-*-linux-*.tar.gz") : [];
-        var highest = FindHighest(paths.Select(path => Path.GetFileName(path)))
+        var highest = paths.Max(path => VersionOf(Path.GetFileName(path)))
             ?? throw new IOException($"{directory} has no coreutil-VERSION-linux-*.tar.gz: name the directory of './build.sh package'");
-        var archives = paths.Where(path => File.Exists($"{path}.sha256"))
+        var archives = paths.Where(path => VersionOf(Path.GetFileName(path)) == highest && File.Exists($"{path}.sha256"))
             .Select(path => new Archive(Path.GetFileName(path), Read($"{path}.sha256").Split()[0]));
         return new(source, highest, Read(Path.Combine(directory, InstallerName)), [.. archives]);
 
@@ -54,7 +54,7 @@ internal sealed partial record Release(ReleaseSource Source, Version Version, st
             await signers.VerifyAsync(list, await ReadSignatureAsync(source, cancel), source.Describe(ListName), cancel);
         }
 
-        var highest = FindHighest(files.Select(file => file.Name));
+        var highest = files.Max(file => VersionOf(file.Name));
         var listed = Array.Find(files, file => file.Name == InstallerName);
         if (highest is null || listed is null)
         {
@@ -92,8 +92,8 @@ internal sealed partial record Release(ReleaseSource Source, Version Version, st
         return signature;
     }
 
-    private static Version? FindHighest(IEnumerable<string> names) =>
-        names.Max(name => Version.TryParse(ArchiveName().Match(name).Groups["version"].Value, out var version) ? version : null);
+    private static Version? VersionOf(string name) =>
+        Version.TryParse(ArchiveName().Match(name).Groups["version"].Value, out var version) ? version : null;
 
     private static void RequireSum(ReleaseSource source, Archive file, byte[] hash)
     {

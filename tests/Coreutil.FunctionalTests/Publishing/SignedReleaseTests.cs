@@ -127,6 +127,36 @@ public sealed class SignedReleaseTests : IAsyncLifetime
         Assert.Contains("coreutil 1.10.0 is signed", setup.Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("$http/pinned/ --sha256 $(cut -c-64 release/pinned/.sha256)")]
+    [InlineData("$https/pinned/")]
+    public async Task The_URL_of_an_archive_may_end_with_a_slash(string source)
+    {
+        (await RunAsync("cd release; mkdir pinned; cp *1.9.0*.gz pinned/index.html; sha256sum *1.9.0*.gz >pinned/.sha256")).Of("change");
+
+        Assert.EndsWith("1.9.0\n", ReadInstalled((await InstallAsync(source)).Script), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_directory_with_a_checksum_says_to_leave_that_out()
+    {
+        var (script, _) = await InstallAsync($"$https/ --sha256 $(sha256sum release/{Archive} | cut -c-64)");
+
+        AssertRefused(script, "and no --sha256");
+    }
+
+    [Fact]
+    public async Task Both_ignore_the_checksum_of_an_older_version()
+    {
+        string damage = "head -c 1M /dev/urandom >coreutil-1.9.0-linux-x64.tar.gz.sha256";
+        (await RunAsync($"cd release; sha256sum {Archive} >{Archive}.sha256; {damage}")).Of("change");
+
+        var (script, setup) = await InstallAsync("release");
+
+        Assert.EndsWith("1.10.0\n", ReadInstalled(script), StringComparison.Ordinal);
+        Assert.Contains("Surveying", setup.Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_key_works_as_any_editor_saves_it()
     {
