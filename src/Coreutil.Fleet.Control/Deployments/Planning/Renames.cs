@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
@@ -40,7 +41,7 @@ internal static class Renames
 
             if (complete.Length == 0 && FindPresentHeir(old, [.. byPresence[true]], snapshot) is { } present)
             {
-                string advice = $"so destroy {present.Name} first. That deletes no data";
+                string advice = $"so destroy {present.Name} first. That deletes no data. If both shall use it, keep the old file";
                 return ([], $"{new Rename(old, present)}, but only a new unit can do that, {advice}");
             }
 
@@ -152,7 +153,8 @@ internal static class Renames
 
     /// <summary>
     /// Returns a service that exists already, and whose new file names all data of the vanished one. It would write beside that, because
-    /// only a new unit gets a handover. Data that a remaining service has shared before says nothing about a successor.
+    /// only a new unit gets a handover. Data that a remaining service has shared before says nothing about a successor, and a
+    /// service that depends on the vanished one is meant to run beside it.
     /// </summary>
     private static Job? FindPresentHeir(Job old, Job[] remaining, RegistrySnapshot snapshot)
     {
@@ -163,7 +165,9 @@ internal static class Renames
             return null;
         }
 
-        return Array.Find(remaining, job => !UnitName.IsTemplate(job.Name) && data.IsSubsetOf(DataOf(job)));
+        return Array.Find(remaining, job => !UnitName.IsTemplate(job.Name) && data.IsSubsetOf(DataOf(job)) && !DependsOnOld(job));
+
+        bool DependsOnOld(Job job) => Dependency.UnitsOf(job, DependencyKinds.All).Any(name => name == old.Name || name == old.Service);
     }
 
     private static string? WhyAmbiguous(Job old, Job[] heirs, Dictionary<string, Rename> found)

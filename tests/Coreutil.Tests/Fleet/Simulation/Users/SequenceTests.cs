@@ -330,6 +330,20 @@ public sealed class SequenceTests : IDisposable
         Assert.Equal(("shop-pg.service", "db"), (_fleet.Data.Uses[^1].Unit, Path.GetFileName(_fleet.Data.Uses[^1].Data)));
     }
 
+    [Theory]
+    [InlineData("MachineOf=shop-db.service", false)]
+    [InlineData("MachineID=m1", true)]
+    public void A_service_shares_data_on_purpose_if_it_names_the_owner_or_that_keeps_its_file(string tie, bool keepsFile)
+    {
+        var owner = ("db", Database("MachineID=m1"));
+        Type(Deploy(owner, ("pg", Database("MachineID=m1", directory: "old"))));
+
+        Type(keepsFile ? Deploy(owner, ("pg", Database(tie))) : Deploy(("pg", Database(tie))));
+
+        Assert.Equal(("shop-pg.service", "db"), (_fleet.Data.Uses[^1].Unit, Path.GetFileName(_fleet.Data.Uses[^1].Data)));
+        Assert.Equal(TargetState.Launched, _fleet.Registry.Jobs["shop-db.service"].TargetState);
+    }
+
     [Fact]
     public void A_surplus_instance_that_would_lose_its_machine_is_named_and_the_advice_works()
     {
