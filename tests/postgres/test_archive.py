@@ -162,7 +162,7 @@ class ArchiverTest(InstanceTest):
 
 
 class PushTest(InstanceTest):
-    def push(self, queued, free_mib=100_000, pgbackrest="exit 49"):
+    def push(self, queued, free_mib=100_000, pgbackrest="exit 49", elapsed=0):
         """Returns the exit code, and whether pgBackRest was asked."""
         runtime = self.instance.runtime
         for program, script in {"pgbackrest": f"touch {runtime}/asked; {pgbackrest}", "df": f"echo Avail; echo {free_mib}"}.items():
@@ -175,9 +175,33 @@ class PushTest(InstanceTest):
         self.write("pg_wal/segment")
         os.truncate(self.instance.data / "pg_wal/segment", SEGMENT)
         variables = {"PATH": f"{runtime}:/usr/bin:/bin", "RUNTIME_DIRECTORY": runtime, "STATE_DIRECTORY": self.instance.state}
+        variables["SECONDS"] = str(elapsed)
         command = [self.instance.recipe / "pgbackrest-push", "pg_wal/segment"]
-        result = subprocess.run(command, cwd=self.instance.data, env=variables, capture_output=True)
+        result = subprocess.run(command, cwd=self.instance.data, env=variables, capture_output=True, timeout=60)
         return result.returncode, (runtime / "asked").exists()
+
+    def set_state(self, state, seconds_ago=0):
+        file = self.instance.data / "postmaster.pid"
+        file.write_text(f"396\n/data\n1799079700\n5433\n/run\n10.0.0.3\n  4  5\n{state:8}\n")
+        os.utime(file, (time.time() - seconds_ago,) * 2)
+
+    def test_a_stop_waits_only_once_for_a_bucket_that_hangs(self):
+        self.set_state("stopping", seconds_ago=60)
+        self.assertEqual((1, True), self.push(queued=1, pgbackrest="exec sleep 600", elapsed=15))
+        os.utime(self.instance.runtime / "push-failed", (time.time() - 30,) * 2)
+        self.assertEqual((1, False), self.push(queued=1, pgbackrest="exit 0"))
+
+    def test_a_long_stop_pushes_its_last_segment_although_an_earlier_push_has_failed(self):
+        self.push(queued=1)
+        os.utime(self.instance.runtime / "push-failed", (time.time() - 90,) * 2)
+        self.set_state("stopping", seconds_ago=60)
+        self.assertEqual((0, True), self.push(queued=1, pgbackrest="sleep 1.2"))
+
+    def test_a_running_database_waits_for_a_slow_bucket_and_tries_again(self):
+        self.set_state("ready", seconds_ago=60)
+        self.push(queued=1)
+        os.utime(self.instance.runtime / "push-failed", (time.time() - 30,) * 2)
+        self.assertEqual((0, True), self.push(queued=1, pgbackrest="sleep 1.2", elapsed=15))
 
     def test_a_failure_keeps_the_segment_and_the_next_attempt_does_not_wait(self):
         self.assertEqual((1, True), self.push(queued=256))
