@@ -12,6 +12,7 @@ public sealed class LossTests
             'option httpchk GET /primary' 'default-server check port 8008 inter 1s fall 2 rise 1 on-marked-down shutdown-sessions' \
             'server n1 10.0.0.1:5433' 'server n2 10.0.0.2:5433' 'server n3 10.0.0.3:5433' >/etc/haproxy/haproxy.cfg
         systemctl enable --now haproxy
+        sync --file-system /etc
         """;
 
     private static readonly string[] _roles = ["primary", "sync", "address", "primary", "engine", "etcd", "async"];
