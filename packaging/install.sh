@@ -145,7 +145,7 @@ fetch() {
   elif [ -d "$source" ]; then
     choose_from_directory
   fi
-  case $source in *.tar.gz) ;; http*) hint='. The URL of a directory needs a slash at its end, and no --sha256' ;; esac
+  case $source in *.tar.gz) ;; http*://*) hint='. The URL of a directory needs a slash at its end, and no --sha256' ;; esac
   copy "$source" "$work/archive" $meter || fail "cannot $verb $source to $work: check both, or set TMPDIR$hint"
   [ -n "$sum" ] || copy "$source.sha256" "$work/sum" || fail "cannot $verb $source.sha256: give the checksum with --sha256$hint"
   [ -n "$sum" ] || read -r sum _ <"$work/sum" || [ -n "$sum" ] || fail "$source.sha256 is empty: give the checksum with --sha256"

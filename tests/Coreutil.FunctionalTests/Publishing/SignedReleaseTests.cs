@@ -146,6 +146,15 @@ public sealed class SignedReleaseTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_missing_file_gets_no_advice_about_URLs()
+    {
+        var (script, _) = await InstallAsync("httpd-download");
+
+        AssertRefused(script, "cannot read httpd-download");
+        Assert.DoesNotContain("URL", script.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Both_ignore_the_checksum_of_an_older_version()
     {
         string damage = "head -c 1M /dev/urandom >coreutil-1.9.0-linux-x64.tar.gz.sha256";
