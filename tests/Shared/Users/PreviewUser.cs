@@ -18,16 +18,6 @@ internal sealed partial class PreviewUser(UserSession session, IUserCluster clus
 
     public static bool Owns(string unit) => unit.StartsWith($"{App}-", StringComparison.Ordinal);
 
-    /// <summary>Returns a fault if a command for production fails, and names the preview as the reason.</summary>
-    public static string? FindHarm(Order order, int exit, string output)
-    {
-        // A command of fleet 1.0 is a lower level, at which each unit is an equal.
-        bool isProtected = order.Verb is "secret set" or "secret deploy" or "drain"
-            || (order.Verb is "deploy" or "rollback" && order.Arguments.Has("--app"));
-        string? reason = output.Split('\n').LastOrDefault(line => line.StartsWith("Error", StringComparison.Ordinal));
-        return order.App != App && isProtected && exit == 1 && reason?.Has(App) == true ? $"guest: '{order}' fails: {reason}" : null;
-    }
-
     public async Task MoveAsync()
     {
         if (random.Chance(50))

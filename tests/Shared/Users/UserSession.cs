@@ -13,6 +13,7 @@ internal sealed class UserSession(IUserCluster cluster)
     private readonly DataCheck _data = new();
     private readonly CommandCheck _commands = new();
     private readonly ResultCheck _results = new();
+    private readonly GuestCheck _guest = new();
     private readonly ConcurrentQueue<string> _transcript = [];
 
     public Sight Sight { get; private set; } = new([], [], Off: null, Drained: []);
@@ -61,7 +62,7 @@ internal sealed class UserSession(IUserCluster cluster)
             Sight = Sight with { SharedHosts = Sight.SharedHosts.Union(shared) };
         }
 
-        if (PreviewUser.FindHarm(order, exit, output) is { } harm)
+        if (_guest.Judge(order, exit, output, Sight) is { } harm)
         {
             Fail(harm);
         }

@@ -180,6 +180,16 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
+    public void A_secret_that_only_a_preview_uses_reaches_it_before_the_command_ends()
+    {
+        _fleet.Type(Preview(Text("v9", "Credential=key")));
+
+        _fleet.SetSecret("key", "two");
+
+        Assert.Equal("two", Assert.Single(_fleet.Find("pr-web")!.Credentials).Value);
+    }
+
+    [Fact]
     public void The_removal_of_a_secret_waits_for_no_preview()
     {
         string web = Text("v9", "Credential=key", "[Unit]\nAfter=db.service\n");
