@@ -8,7 +8,8 @@ namespace Coreutil.Supervisor.Machine;
 /// <param name="Before">The active state before. Null if the unit has just been loaded.</param>
 /// <param name="After">The active state now.</param>
 /// <param name="HasEndedByItself">True if the unit was active or starting, has left that state without a stop job, and will not restart.</param>
-public sealed record UnitChange(string Unit, Activity? Before, Activity After, bool HasEndedByItself = false);
+/// <param name="WasRefused">True if the start limit has refused a start.</param>
+public sealed record UnitChange(string Unit, Activity? Before, Activity After, bool HasEndedByItself = false, bool WasRefused = false);
 
 /// <summary>Jobs that follow from a change.</summary>
 /// <param name="Units">The units that get a job.</param>
@@ -53,7 +54,9 @@ public sealed class Reactions(Func<string, UnitNode?> look, DependencyIndex inde
             yield return new([.. Transaction.BoundTo(change.Unit, look, index).Where(bound => !hasJob(bound))], JobKind.Stop);
         }
 
-        if (change.After == Activity.Failed)
+        // A failed unit that may not start has not failed again. So units that name each other come to rest at their start limit.
+        bool staysFailed = change is { Before: Activity.Failed, WasRefused: true };
+        if (change.After == Activity.Failed && !staysFailed)
         {
             yield return new(node.Dependencies.OnFailure, JobKind.Start, "OnFailure");
         }

@@ -16,9 +16,10 @@ public sealed partial class UnitSupervisor
             // A job ends before other units see the state that ended it. The next job begins after all units have seen the state.
             hasMoved = _jobs.TryEndAny();
             isChanged |= NoteChanges();
-            hasMoved |= _jobs.TryBeginOne();
+            hasMoved |= !_brake.IsOn && _jobs.TryBeginOne();
         }
 
+        _brake.EndStep();
         _host.Processes.Forget();
         if (_jobs.All.Count == 0)
         {
@@ -83,7 +84,8 @@ public sealed partial class UnitSupervisor
         }
 
         bool hasEndedByItself = hasLeft && !unit.IsStopAsked && !unit.IsWaitingToRestart && before?.State.Activity is Activity.Active or Activity.Activating or Activity.Reloading;
-        React(unit, new UnitChange(unit.Name, before?.State.Activity, now.State.Activity, hasEndedByItself));
+        bool wasRefused = before is not null && before.Refusals != now.Refusals;
+        React(unit, new UnitChange(unit.Name, before?.State.Activity, now.State.Activity, hasEndedByItself, wasRefused));
 
         // The process of the service has its own copy of the connection, or it will never start.
         if (unit is ProcessUnit { MainPid: not null } || (before is not null && unit.IsIdle))
@@ -120,6 +122,7 @@ public sealed partial class UnitSupervisor
 
     private void OnJobEnded(SupervisedUnit unit)
     {
+        _brake.CountEndedJob(unit);
         _toCollect.Add(unit);
         foreach (var trigger in Units.TriggersOf(unit))
         {

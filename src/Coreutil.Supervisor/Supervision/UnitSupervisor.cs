@@ -34,6 +34,7 @@ public sealed partial class UnitSupervisor : IDisposable
     private readonly Reactions _reactions;
     private readonly UnitMemories _memories;
     private readonly OneShotTimer _saving;
+    private readonly CycleBrake _brake;
     private readonly Action<string> _log;
     private readonly JobQueue _jobs;
     private readonly UnitdOptions _options;
@@ -71,6 +72,7 @@ public sealed partial class UnitSupervisor : IDisposable
     {
         _log = log;
         _saving = new(time, Post, () => _memories!.NoteUnsaved());
+        _brake = new(time, Post);
         _options = options;
         _time = time;
 

@@ -114,6 +114,42 @@ public sealed class UnitConsequencesTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task Units_that_start_each_other_on_failure_end_at_their_start_limit()
+    {
+        WriteFailingPair(limit: "StartLimitBurst=3");
+
+        await _host.DoAsync("start", "a.service");
+
+        Assert.Equal("failed/failed failed/failed", await _host.StatesAsync("a.service", "b.service"));
+        _host.AssertNothingIsAwaited();
+    }
+
+    [Fact]
+    public async Task Units_that_start_each_other_without_end_hold_up_no_other_work()
+    {
+        WriteFailingPair(limit: "StartLimitIntervalSec=0");
+        _host.Write("c.service", "[Service]\nExecStart=/c\n");
+
+        await _host.DoAsync("start", "a.service");
+        await _host.DoAsync("start", "c.service");
+        await _host.PassAsync(TimeSpan.FromSeconds(1));
+        Assert.Equal(1, await _host.AskAsync(supervisor => supervisor.JobCount));
+        Assert.Contains(TimeSpan.FromSeconds(1), _host.Time.Awaited);
+        await _host.DoAsync("stop", "a.service", "b.service");
+
+        Assert.Equal(0, await _host.AskAsync(supervisor => supervisor.JobCount));
+        Assert.Equal("active/running", await _host.StatesAsync("c.service"));
+    }
+
+    // Each start fails at once, without a process.
+    private void WriteFailingPair(string limit)
+    {
+        const string service = "[Service]\nEnvironmentFile=/missing\nExecStart=/never\n";
+        _host.Write("a.service", $"[Unit]\nOnFailure=b.service\n{limit}\n{service}");
+        _host.Write("b.service", $"[Unit]\nOnFailure=a.service\n{limit}\n{service}");
+    }
+
     // When the failure of an inactive unit is reset, this does not count as a success.
     [Fact]
     public async Task A_reset_failure_does_not_count_as_a_success()
