@@ -76,6 +76,9 @@ public sealed record Shortfall(string Unit, string Trouble, string Advice, strin
         bool isChanging = state.Restarts.Any(restart => restart.Units.Contains(job.Name)) || state.Move?.Units.Contains(job.Name) == true;
         bool isUp = state.StateOf(job, machineId)?.State.Activity.IsUp() == true;
         bool hasFailed = !isChanging && !isUp && Readiness.FindFailure(state, job, machineId) is not null;
-        return new(job.Name, trouble, $"see {Hint.Of("why", job.Name)}, or restart it", machineId) { IsFinal = hasNoPlace || hasFailed };
+        bool canRestart = machineId is not null && state.HasAgent(machineId);
+        string explanation = $"see {Hint.Of("why", job.Name)}";
+        string advice = canRestart ? $"{explanation}, or restart it" : explanation;
+        return new(job.Name, trouble, advice, machineId) { IsFinal = hasNoPlace || hasFailed };
     }
 }

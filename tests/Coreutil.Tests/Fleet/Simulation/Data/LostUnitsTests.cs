@@ -37,6 +37,16 @@ public sealed class LostUnitsTests : IDisposable
     }
 
     [Fact]
+    public void No_restart_is_advised_for_a_unit_on_the_lost_machine()
+    {
+        _fleet.LoseSecond();
+
+        var (_, text) = _fleet.Fleetctl("data restore --lost --force m2");
+
+        Says("does not answer: see 'fleetctl why cache.service'\n", text);
+    }
+
+    [Fact]
     public void A_machine_that_may_come_back_must_be_named_and_forced_also_if_it_was_once_forgotten()
     {
         _fleet.LoseSecond();
