@@ -33,14 +33,13 @@ internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earli
         var then = earlier.FleetctlAsync(Snapshot().Replace(Translate(line), ""), timeout);
         var now = await own.FleetctlAsync(line, timeout);
         var (exit, output) = await then;
-        // The user's Ctrl-C is no refusal, and the clusters differ if it has reached only one. The session notices a command that hangs.
-        _haveParted |= exit != now.Exit && (exit == UserSession.Interrupted || now.Exit == UserSession.Interrupted);
+        _haveParted |= exit != now.Exit && (IsAccident(exit, output) || IsAccident(now.Exit, now.Output));
         if (_haveParted)
         {
             return now;
         }
 
-        if (exit == 0 && now.Exit != 0)
+        if (exit == 0 && now.Exit != 0 && !CorrectsFalseSuccess(now.Output))
         {
             Refused.Enqueue($"{line}\n{now.Output}");
         }
@@ -67,7 +66,32 @@ internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earli
     [GeneratedRegex(" --snapshot [0-9a-f]+")]
     private static partial Regex Snapshot();
 
+    [GeneratedRegex("cannot listen on localhost:[0-9]+: Address already in use")]
+    private static partial Regex TakenPort();
+
+    [GeneratedRegex(@"^Unit (\S+\.service) .*: see 'fleetctl why ", RegexOptions.Multiline)]
+    private static partial Regex DownService();
+
+    /// <summary>
+    /// An accident is no refusal, and the clusters differ if it has hit only one. It is the user's Ctrl-C, or a port of <c>Connect=</c>
+    /// that another node has opened, because all share one loopback. The session notices a command that hangs.
+    /// </summary>
+    private static bool IsAccident(int exit, string output) =>
+        exit == UserSession.Interrupted || (exit != 0 && TakenPort().IsMatch(output));
+
     private static string FolderOf(NodeCluster cluster) => Directory.CreateDirectory($"{cluster.Folder}/user").FullName;
+
+    /// <summary>The command has failed only for services that stay down, and the earlier release does not run them either.</summary>
+    private bool CorrectsFalseSuccess(string output)
+    {
+        string[] down = [.. DownService().Matches(output).Select(line => line.Groups[1].Value)];
+        if (down.Length == 0 || output.Has("Error"))
+        {
+            return false;
+        }
+
+        return !earlier.ListStarts().Any(start => start.State == ProgramState.Running && down.Contains(start.Unit));
+    }
 
     private string Translate(string text) => text.Replace(own.Folder, earlier.Folder, StringComparison.Ordinal);
 
