@@ -16,7 +16,7 @@ public sealed class DataUpgradeTests
             EarlierRelease.BootAsync(network, 1, BackupSite.ResticOf(1)), EarlierRelease.BootAsync(network, 2, BackupSite.ResticOf(2)));
         var (member, worker) = (hosts[0], hosts[1]);
         bool hasBackups = (await member.RunAsync("coreutil fleetctl data --help 2>&1 | grep restore")).ExitCode == 0;
-        Assert.SkipUnless(hasBackups, "the earlier release has no Backup=");
+        Assert.SkipUnless(hasBackups, "this release has no Backup=; ./build.sh upgrade 0.5.0 runs this test");
         await member.ShellAsync("coreutil --install /usr/bin; coreutil setup");
         await worker.ShellAsync($"{(await SetupTests.InviteAsync(member, 1, "--worker"))[0]} --metadata role=worker");
         await member.TypeAsync("""
