@@ -13,10 +13,12 @@ internal static class RandomTriggers
             1 => Path(random),
             _ => ("a.socket", "ListenStream=@DIR@/s\n" + random.Maybe(4, "RemoveOnStop=yes"), ["sh perl -MIO::Socket::UNIX -e '$s=IO::Socket::UNIX->new(\"@DIR@/s\") and $s->print(\"hello\\n\")'"]),
         };
+
+        // A trigger may start its service three times in a row, and all those runs must end well within the pause of a step.
         string service = $"[Unit]\nStartLimitBurst=3\nStartLimitIntervalSec=60\n[Service]\n{random.Maybe(4, "Restart=on-failure")}" + random.Pick(
             "ExecStart=/t/bin/serve a say=up\n", "ExecStart=/t/bin/serve a say=up\n", "Type=oneshot\nExecStart=/t/bin/say a\n", "Type=oneshot\nRemainAfterExit=yes\nExecStart=/t/bin/say a\n",
             "Type=oneshot\nExecStart=/bin/false\n", "ExecStart=/nonexistent/a\n", "ExecStartPre=/bin/false\nExecStart=/t/bin/serve a say=up\n", "Type=oneshot\nExecStart=/bin/sh -c 'rm -f @DIR@/there @DIR@/in/*; /t/bin/say a'\n",
-            "ExecStart=/t/bin/serve a fds accept\n", "ExecStart=/t/bin/serve a say=up sleep=0.5 exit=0\n");
+            "ExecStart=/t/bin/serve a fds accept\n", "ExecStart=/t/bin/serve a say=up sleep=0.1 exit=0\n");
         var steps = ImmutableArray.Create($"start {trigger}", "sleep 1.5").AddRange(act).AddRange("sleep 1.5", "settle");
         for (int count = random.Next(3); count > 0; count--)
         {
