@@ -8,6 +8,7 @@ namespace Coreutil.FunctionalTests.Users;
 internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earlier) : IUserCluster
 {
     private bool _haveParted;
+    private bool _wasInterrupted;
 
     /// <summary>The commands that have succeeded only with the earlier release, each with this tree's output.</summary>
     public ConcurrentQueue<string> Refused { get; } = [];
@@ -33,7 +34,11 @@ internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earli
         var then = earlier.FleetctlAsync(Snapshot().Replace(Translate(line), ""), timeout);
         var now = await own.FleetctlAsync(line, timeout);
         var (exit, output) = await then;
-        _haveParted |= exit != now.Exit && (IsAccident(exit, output) || IsAccident(now.Exit, now.Output));
+
+        // An interrupted operation goes on at its own pace in each cluster, so the next command may meet it at different steps.
+        bool isByChance = _wasInterrupted || IsAccident(exit, output) || IsAccident(now.Exit, now.Output);
+        _wasInterrupted = now.Exit == UserSession.Interrupted;
+        _haveParted |= exit != now.Exit && isByChance;
         if (_haveParted)
         {
             return now;
