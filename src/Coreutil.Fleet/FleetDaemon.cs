@@ -86,7 +86,7 @@ public sealed class FleetDaemon : IAsyncDisposable
             daemon._retrying = daemon.RetrySideFeaturesAsync(daemon._ending.Token);
             return daemon;
         }
-        catch (FleetStartException)
+        catch (Exception failure) when (failure is FleetStartException or OperationCanceledException)
         {
             await daemon.CloseAsync();
             throw;

@@ -19,6 +19,10 @@ namespace Coreutil.Supervisor;
 public sealed class UnitdClient(string socketPath) : IUnitManager
 {
     private static readonly TimeSpan _crowded = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan _startPoll = TimeSpan.FromMilliseconds(10);
+
+    // After a boot, a slow disk and many units can delay the first answer for long.
+    private static readonly TimeSpan _startTimeout = TimeSpan.FromMinutes(1);
 
     private long _generation;
 
@@ -42,7 +46,8 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
         }
 
         string log = Path.Combine(options.StateDirectory, "unitd.log");
-        OpenFiles.StartWith(options.OpenFiles, () => DetachedProcess.Start(
+        int pid = 0;
+        OpenFiles.StartWith(options.OpenFiles, () => pid = DetachedProcess.Start(
             executable,
             [
                 "coreutil", daemonApplet, "--state-dir", options.StateDirectory, "--address", options.Address.ToString(), "--etcd-endpoint", options.EtcdEndpoint.ToString(),
@@ -52,15 +57,21 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
             ],
             log));
 
-        // After a boot, a slow disk and many units can delay the first answer for long.
-        for (long begun = time.GetTimestamp(); time.GetElapsedTime(begun) < TimeSpan.FromMinutes(1);)
+        // This wait cannot be cancelled. Until unitd listens it would miss the caller's request to shut down, and then run on alone.
+        long begun = time.GetTimestamp();
+        while (time.GetElapsedTime(begun) < _startTimeout && !DetachedProcess.HasEnded(pid) && !await client.ListensAsync())
+        {
+            await Task.Delay(_startPoll, time, CancellationToken.None);
+        }
+
+        while (time.GetElapsedTime(begun) < _startTimeout)
         {
             if (await client.AnswersAsync(cancel))
             {
                 return;
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(10), time, cancel);
+            await Task.Delay(_startPoll, time, cancel);
         }
 
         throw new UnitdException($"unitd does not answer on {options.SocketPath}; its log is {log}: {File.ReadLines(log).LastOrDefault()}");
@@ -243,6 +254,19 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
 
     private async Task<UnitRow?> ReadRowAsync(string name, CancellationToken cancel) =>
         (await CallAsync(new UnitdRequest { Verb = "states", Names = [name] }, cancel)).Units.FirstOrDefault();
+
+    private async Task<bool> ListensAsync()
+    {
+        try
+        {
+            await using var stream = await ConnectAsync(CancellationToken.None);
+            return true;
+        }
+        catch (UnitdException)
+        {
+            return false;
+        }
+    }
 
     private async Task<bool> AnswersAsync(CancellationToken cancel)
     {

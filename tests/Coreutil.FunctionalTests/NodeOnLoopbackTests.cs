@@ -61,6 +61,23 @@ public sealed class NodeOnLoopbackTests : IDisposable
         Assert.Equal(0, await node.EndAsync("TERM"));
     }
 
+    // The socket of fleet opens just before unitd is started, so the signal mostly arrives while unitd does not listen yet.
+    [Fact]
+    public async Task A_node_that_is_stopped_during_its_start_leaves_no_unitd_and_no_socket()
+    {
+        await using var node = await Daemon.StartAsync(
+            Published.Binary,
+            ["node", "--data-dir", _directory["node"], "--address", "127.0.0.1", "--port", $"{FreePorts.NextRow(4)}"],
+            () => Task.FromResult(File.Exists(_directory["node/fleet.sock"])));
+
+        Assert.Equal(0, await node.EndAsync("TERM"));
+
+        // unitd and its guard have the state directory as an argument, and end just after their socket has closed.
+        string unitdRuns = $"grep -qsz \"^{_directory["node/unitd"]}$\" /proc/[0-9]*/cmdline";
+        await Published.ShellAsync($"timeout 30 sh -c 'while {unitdRuns}; do sleep 0.1; done'");
+        Assert.False(File.Exists(_directory["node/fleet.sock"]));
+    }
+
     private Task UntilRenderedAsync(Daemon node, string text) => node.UntilAsync(
         () => Task.FromResult(File.Exists(_directory["state"]) && File.ReadAllText(_directory["state"]) == text),
         TimeSpan.FromMinutes(1),

@@ -7,18 +7,21 @@ namespace Coreutil.Supervisor.Processes;
 public static class DetachedProcess
 {
     /// <summary>Starts <paramref name="executable"/> with the environment of this process. Its output is appended to <paramref name="logFile"/>.</summary>
-    public static void Start(string executable, IReadOnlyCollection<string> arguments, string logFile)
+    /// <returns>The id of the process.</returns>
+    public static int Start(string executable, IReadOnlyCollection<string> arguments, string logFile)
     {
         string[] environment = [.. NativeStrings.OwnEnvironment()];
         int input = LibC.Open("/dev/null", LibC.OpenCloseOnExec, 0);
         int output = LibC.Open(logFile, LibC.OpenAppendCreate | LibC.OpenCloseOnExec, 0x1A4);
         try
         {
-            int error = PosixSpawn.TryStart(executable, arguments, environment, [new(input, 0), new(output, 1), new(output, 2)], out _);
+            int error = PosixSpawn.TryStart(executable, arguments, environment, [new(input, 0), new(output, 1), new(output, 2)], out int pid);
             if (error != 0)
             {
                 throw new UnitdException($"cannot start {executable}: {Marshal.GetPInvokeErrorMessage(error)}");
             }
+
+            return pid;
         }
         finally
         {
@@ -26,4 +29,7 @@ public static class DetachedProcess
             LibC.Close(output);
         }
     }
+
+    /// <summary>Tells whether a process of <see cref="Start"/> has ended, and reaps it if so.</summary>
+    public static bool HasEnded(int pid) => LibC.WaitPid(pid, out _, LibC.WaitNoHang) != 0;
 }
