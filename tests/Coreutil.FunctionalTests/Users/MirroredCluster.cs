@@ -34,9 +34,7 @@ internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earli
         var then = earlier.FleetctlAsync(Snapshot().Replace(Translate(line), ""), timeout);
         var now = await own.FleetctlAsync(line, timeout);
         var (exit, output) = await then;
-
-        // An interrupted operation goes on at its own pace in each cluster, so the next command may meet it at different steps.
-        bool isByChance = _wasInterrupted || IsAccident(exit, output) || IsAccident(now.Exit, now.Output);
+        bool isByChance = IsAccident(exit, output) || IsAccident(now.Exit, now.Output);
         _wasInterrupted = now.Exit == UserSession.Interrupted;
         _haveParted |= exit != now.Exit && isByChance;
         if (_haveParted)
@@ -77,14 +75,25 @@ internal sealed partial class MirroredCluster(NodeCluster own, NodeCluster earli
     [GeneratedRegex(@"^Unit (\S+\.service) .*: see 'fleetctl why ", RegexOptions.Multiline)]
     private static partial Regex DownService();
 
-    /// <summary>
-    /// An accident is no refusal, and the clusters differ if it has hit only one. It is the user's Ctrl-C, or a port of <c>Connect=</c>
-    /// that another node has opened, because all share one loopback. The session notices a command that hangs.
-    /// </summary>
-    private static bool IsAccident(int exit, string output) =>
-        exit == UserSession.Interrupted || (exit != 0 && TakenPort().IsMatch(output));
+    [GeneratedRegex(@"has succeeded, and is removing units|no backup, restore or move of \S+ is under way")]
+    private static partial Regex LateAbort();
 
     private static string FolderOf(NodeCluster cluster) => Directory.CreateDirectory($"{cluster.Folder}/user").FullName;
+
+    /// <summary>An accident is no refusal, and parts the clusters if it hits only one. The session notices a hung command.</summary>
+    private bool IsAccident(int exit, string output)
+    {
+        if (exit == 0)
+        {
+            return false;
+        }
+
+        // An interrupted operation goes on at its own pace in each cluster, so its abort may come too late in one.
+        bool isLateAbort = _wasInterrupted && LateAbort().IsMatch(output);
+
+        // Another node may have opened a port of Connect=, because all share one loopback.
+        return exit == UserSession.Interrupted || isLateAbort || TakenPort().IsMatch(output);
+    }
 
     /// <summary>The command has failed only for services that stay down, and the earlier release does not run them either.</summary>
     private bool CorrectsFalseSuccess(string output)
