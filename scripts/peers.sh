@@ -12,6 +12,7 @@ system_peers=(
   'postgresql=/usr/lib/postgresql/*/bin/postgres' patroni=patroni xz-utils=xz zstd=zstd bzip2=bzip2 nghttp2-client=h2load
   python3-etcd=/usr/lib/python3/dist-packages/etcd python3-etcd3=/usr/lib/python3/dist-packages/etcd3
   mkdocs=/usr/bin/mkdocs mkdocs-material=/usr/share/doc/mkdocs-material mandoc=mandoc
+  'python3-seccomp=/usr/lib/python3/dist-packages/seccomp.*.so'
 )
 
 # What the failover guide installs on each member, and the peers of its tests.

@@ -12,20 +12,21 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
     private readonly ClientWebSocket _socket = new();
     private int _calls;
     private bool _isLoaded;
-    private bool _hasNetworkChanged;
     private string _lastLoadError = "none";
 
     public static async Task<Browser> StartAsync(string profile)
     {
         string? chromium = new[] { "/usr/bin/chromium", "/usr/bin/google-chrome" }.FirstOrDefault(File.Exists);
         Assert.SkipWhen(chromium is null, "no chromium is installed here, and apt-get could not bring it");
+        Assert.SkipUnless(HasSeccomp(), "Debian's python3-seccomp is not installed");
         int port = FreePorts.Next();
         string[] arguments =
         [
+            $"{Published.Root}/tests/Coreutil.FunctionalTests/Fleet/without-netlink.py", chromium!,
             "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-dev-shm-usage",
             "--no-proxy-server", "--host-resolver-rules=MAP * 127.0.0.1", $"--user-data-dir={profile}", $"--remote-debugging-port={port}", "about:blank",
         ];
-        var browser = new Browser(await Daemon.StartAsync(chromium!, arguments, () => Task.FromResult(true)));
+        var browser = new Browser(await Daemon.StartAsync("/usr/bin/python3", arguments, () => Task.FromResult(true)));
         try
         {
             await browser.ConnectAsync($"http://127.0.0.1:{port}/json");
@@ -38,21 +39,15 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         }
     }
 
-    /// <summary>Chromium aborts its requests when another test adds a network to the host. Only then is the page loaded again.</summary>
     public async Task OpenAsync(string url)
     {
         using var late = new CancellationTokenSource(_patience);
-        do
+        _isLoaded = false;
+        await CallAsync("Page.navigate", new() { ["url"] = url });
+        while (!_isLoaded)
         {
-            _isLoaded = false;
-            _hasNetworkChanged = false;
-            await CallAsync("Page.navigate", new() { ["url"] = url });
-            while (!_isLoaded)
-            {
-                await ReceiveAsync(url, late.Token);
-            }
+            await ReceiveAsync(url, late.Token);
         }
-        while (_hasNetworkChanged);
     }
 
     public Task TrustAllAsync() => CallAsync("Security.setIgnoreCertificateErrors", new() { ["ignore"] = true });
@@ -149,6 +144,12 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         return process.DisposeAsync();
     }
 
+    private static bool HasSeccomp()
+    {
+        var modules = new DirectoryInfo("/usr/lib/python3/dist-packages");
+        return modules.Exists && modules.EnumerateFiles("seccomp.*.so").Any();
+    }
+
     private Task<string> ReadAsync(string selector) =>
         EvaluateAsync($"document.querySelector('{selector}')?.innerText.replace(/\\s+/g, ' ')");
 
@@ -186,12 +187,9 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         var message = (await JsonNode.ParseAsync(stream, cancellationToken: cancel))!;
         _lastLoadError = (string?)message["params"]?["errorText"] ?? _lastLoadError;
 
-        // A page whose script was aborted by a change of the network throws, and OpenAsync then loads it again.
-        bool isLoadedAgain = _hasNetworkChanged && !_isLoaded;
-        bool hasThrown = (string?)message["method"] == "Runtime.exceptionThrown" && !isLoadedAgain;
+        bool hasThrown = (string?)message["method"] == "Runtime.exceptionThrown";
         Assert.False(hasThrown || message["error"] is not null, $"{awaited}: {message}\nthe last failed request: {_lastLoadError}");
         _isLoaded |= (string?)message["method"] == "Page.loadEventFired";
-        _hasNetworkChanged |= (string?)message["params"]?["errorText"] == "net::ERR_NETWORK_CHANGED";
         return message;
     }
 }
