@@ -68,7 +68,7 @@ run_matching_tests() {
     run_named_tests "$unit_tests" "$unit"
     on_managed_build run_named_tests "$functional_tests" "$functional"
   else
-    [[ $functional != *.Upgrades.* ]] || release=latest
+    [[ ! $functional =~ \.(Upgrades|RemoteSetupTests|Routes\.SiteTests)\. ]] || release=latest
     [[ $functional != *.Laptop.* ]] || publish_client "${host_runtime:?}"
     prepare_system_tests "$release"
     run_named_tests "$unit_tests" "$unit"
