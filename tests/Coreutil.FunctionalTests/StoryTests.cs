@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using Coreutil.FunctionalTests.Fleet;
 
 namespace Coreutil.FunctionalTests;
 
@@ -41,26 +42,28 @@ public sealed partial class StoryTests
     [Fact]
     public async Task A_browser_shows_three_instances_through_nginx_until_Ctrl_C()
     {
-        string? chromium = new[] { "/usr/bin/chromium", "/usr/bin/google-chrome" }.FirstOrDefault(File.Exists);
-        Assert.SkipWhen(chromium is null, "no chromium is installed here, and apt-get could not bring it");
+        string[] chromium = Chromium.FindLauncherArguments();
         using var ports = await NodePorts.TakeAsync();
         using var directory = new TemporaryDirectory();
         await using var story = await Daemon.StartAsync(_story, [], () => Daemon.SucceedsAsync("http://127.0.0.1:8080/status"));
         string[] quiet =
         [
+            .. chromium,
             "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
             "--disable-component-update", "--disable-sync", $"--user-data-dir={directory["profile"]}", "--window-size=1040,760",
         ];
 
         // The page sends four requests a second. After six seconds of virtual time every instance has answered.
         var page = await Published.RunAsync(
-            chromium!, [.. quiet, "--virtual-time-budget=6000", "--dump-dom", "http://127.0.0.1:8080/"], TimeSpan.FromMinutes(2));
+            Chromium.Launcher, [.. quiet, "--virtual-time-budget=6000", "--dump-dom", "http://127.0.0.1:8080/"], TimeSpan.FromMinutes(2));
         string[] instances = [.. InstanceRows().Matches(page.Output).Select(row => row.Groups[1].Value).Order(StringComparer.Ordinal)];
         Assert.Equal(["paas-monitor@1", "paas-monitor@2", "paas-monitor@3"], instances);
 
         string picture = directory["page.png"];
         await Published.RunAsync(
-            chromium!, [.. quiet, "--virtual-time-budget=6000", $"--screenshot={picture}", "http://127.0.0.1:8080/"], TimeSpan.FromMinutes(2));
+            Chromium.Launcher,
+            [.. quiet, "--virtual-time-budget=6000", $"--screenshot={picture}", "http://127.0.0.1:8080/"],
+            TimeSpan.FromMinutes(2));
         Assert.True(new FileInfo(picture).Length > 10_000, "the picture of the page is missing or empty");
 
         Assert.Equal(130, await story.EndAsync("INT"));

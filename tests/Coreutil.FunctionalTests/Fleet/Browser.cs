@@ -16,17 +16,14 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
 
     public static async Task<Browser> StartAsync(string profile)
     {
-        string? chromium = new[] { "/usr/bin/chromium", "/usr/bin/google-chrome" }.FirstOrDefault(File.Exists);
-        Assert.SkipWhen(chromium is null, "no chromium is installed here, and apt-get could not bring it");
-        Assert.SkipUnless(HasSeccomp(), "Debian's python3-seccomp is not installed");
         int port = FreePorts.Next();
         string[] arguments =
         [
-            $"{Published.Root}/tests/Coreutil.FunctionalTests/Fleet/without-netlink.py", chromium!,
+            .. Chromium.FindLauncherArguments(),
             "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-dev-shm-usage",
             "--no-proxy-server", "--host-resolver-rules=MAP * 127.0.0.1", $"--user-data-dir={profile}", $"--remote-debugging-port={port}", "about:blank",
         ];
-        var browser = new Browser(await Daemon.StartAsync("/usr/bin/python3", arguments, () => Task.FromResult(true)));
+        var browser = new Browser(await Daemon.StartAsync(Chromium.Launcher, arguments, () => Task.FromResult(true)));
         try
         {
             await browser.ConnectAsync($"http://127.0.0.1:{port}/json");
@@ -142,12 +139,6 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
     {
         _socket.Dispose();
         return process.DisposeAsync();
-    }
-
-    private static bool HasSeccomp()
-    {
-        var modules = new DirectoryInfo("/usr/lib/python3/dist-packages");
-        return modules.Exists && modules.EnumerateFiles("seccomp.*.so").Any();
     }
 
     private Task<string> ReadAsync(string selector) =>
