@@ -180,6 +180,8 @@ record_node
 "$scripts/record-host.sh" application
 "$scripts/record-host.sh" repository
 "$scripts/record-host.sh" preview
+"$scripts/record-host.sh" repair
+"$scripts/record-host.sh" postgres
 # docker-attach is a program, which fleetd writes again.
 find . \( -type s -o -type p -o -name unitd.log -o -name docker-attach \) -delete
 tar --sort=name --numeric-owner -czf "$archive" -- *

@@ -8,10 +8,13 @@ scripts=$(dirname "$0")
 . "$scripts/record-common.sh"
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
-# The layer of the shop has openssl and Node.js, and that of the network has nftables.
-debian=$cache/bookworm-systemd shop=$cache/bookworm-shop network=$cache/bookworm-net
-pebble=$cache/pebble/usr/bin/pebble restic=$cache/restic-0.14/usr/bin/restic
-for needed in /usr/bin/systemd-nspawn "$shop" "$network" "$pebble" "$restic"; do
+# The layer of the shop has openssl and Node.js, that of the network has nftables, and that of the failover has Patroni and pgBackRest.
+debian=$cache/bookworm-systemd programs=$cache/bookworm-shop network=$cache/bookworm-net
+if [ "$name" = postgres ]; then
+  programs=$cache/bookworm-failover
+fi
+pebble=$cache/pebble/usr/bin/pebble restic=$cache/restic-0.14/usr/bin/restic rclone=$cache/rclone/bin/rclone
+for needed in /usr/bin/systemd-nspawn "$programs" "$network" "$pebble" "$restic" "$rclone"; do
   if [ ! -e "$needed" ]; then
     echo "record-host.sh: $needed is missing: use ./build.sh record, which provides it" >&2
     exit 1
@@ -21,10 +24,11 @@ done
 host=/run/recording
 mkdir "$name"
 mkdir -p $host/{upper,work,root,docker}
-mount -t overlay overlay -o "lowerdir=$shop:$network:$debian,upperdir=$host/upper,workdir=$host/work" $host/root
+mount -t overlay overlay -o "lowerdir=$programs:$network:$debian,upperdir=$host/upper,workdir=$host/work" $host/root
 echo "$machine" >$host/root/etc/machine-id
 echo fixture >$host/root/etc/hostname
-cp "$(command -v coreutil)" "$pebble" "$scripts"/record-{common,"$name"}.sh $host/root/root
+cp "$(command -v coreutil)" "$pebble" "$rclone" "$scripts"/record-{common,"$name"}.sh $host/root/root
+cp -R "$scripts/../examples/postgres" $host/root/root
 cp "$restic" $host/root/usr/bin
 cat >$host/root/etc/systemd/system/record.service <<UNIT
 [Unit]
