@@ -12,7 +12,7 @@ public static class DowngradeRules
     internal const int PreviousRevision = Revisions.Release06;
 
     /// <summary>The release before this one, with any third number.</summary>
-    public static Version Previous { get; } = new(0, 6);
+    public static Version Previous { get; } = new(0, 7);
 
     /// <summary>Returns null if the way back to this release is known.</summary>
     internal static string? WhyUnknown(Version wanted) => (wanted.Major, wanted.Minor) == (Previous.Major, Previous.Minor)
