@@ -9,6 +9,12 @@ public static class ShellWord
 
     public static string Join(IEnumerable<string> words) => string.Join(' ', words.Select(QuoteIfNeeded));
 
+    /// <summary>Returns the fixed words of a command as they are, and its arguments with the quotes they need. Null is left out.</summary>
+    public static string Line(string command, IEnumerable<string?> arguments) => $"{command} {Join(arguments.OfType<string>())}".TrimEnd();
+
+    /// <summary>Marks a command in the middle of a sentence, with a kind of quotes that it does not use itself.</summary>
+    public static string InSentence(string line) => line.Contains('\'', StringComparison.Ordinal) ? $"\"{line}\"" : $"'{line}'";
+
     /// <summary>Uses the double quotes of upstream fleetctl where they are safe. A shell would replace $ and ` between them.</summary>
     public static string QuoteLikeUpstream(string word) =>
         word.All(letter => IsPlain(letter) || letter == ' ') ? $"\"{word}\"" : Quote(word);

@@ -73,10 +73,11 @@ public sealed record AlertKind(string Name, int DelaySeconds, bool AddsUp = fals
     }
 
     /// <param name="cause">A sentence that names the subject, without a full stop.</param>
-    /// <param name="next">A command without quotes. Its words get them here, because a unit's name may have a backslash.</param>
-    public Fault Of(string subject, string cause, string next)
+    /// <param name="command">The fixed words of the next command, such as <c>fleetctl logs</c>.</param>
+    /// <param name="arguments">Its other words, without quotes. They get them here, because a unit's name may have a backslash.</param>
+    public Fault Of(string subject, string cause, string command, params IEnumerable<string?> arguments)
     {
-        string command = ShellWord.Join(next.Split(' '));
-        return new(new(Name, Shorten(subject), Shorten(cause), Shorten(command)), TimeSpan.FromSeconds(DelaySeconds)) { AddsUp = AddsUp };
+        string next = ShellWord.Line(command, arguments);
+        return new(new(Name, Shorten(subject), Shorten(cause), Shorten(next)), TimeSpan.FromSeconds(DelaySeconds)) { AddsUp = AddsUp };
     }
 }

@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -74,15 +73,16 @@ public static class AlertRules
             yield break;
         }
 
-        string test = Hint.Line("alerts enable", setting.Secret);
+        const string Test = "fleetctl alerts enable";
         if (snapshot.Alerts.DeliveryError is { } undelivered)
         {
-            yield return AlertKind.NotDelivered.Of(Receiver.AlertVariable, $"messages wait, because {undelivered}", test);
+            yield return AlertKind.NotDelivered.Of(Receiver.AlertVariable, $"messages wait, because {undelivered}", Test, setting.Secret);
         }
 
         if (snapshot.Alerts.HeartbeatError is { } unheard)
         {
-            yield return AlertKind.NotDelivered.Of(Receiver.HeartbeatVariable, $"the heartbeat fails, because {unheard}", test);
+            string cause = $"the heartbeat fails, because {unheard}";
+            yield return AlertKind.NotDelivered.Of(Receiver.HeartbeatVariable, cause, Test, setting.Secret);
         }
     }
 }

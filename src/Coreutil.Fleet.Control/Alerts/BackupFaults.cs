@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 
@@ -35,16 +34,16 @@ internal static class BackupFaults
             {
                 // A repair may have several steps, and the list has the whole text of the next one.
                 string verb = record.Proof.IsDamaged ? "list" : "verify";
-                yield return AlertKind.BackupCheckFailed.Of(unit, $"{unit} {failedProof}", Hint.Line($"data {verb}", unit));
+                yield return AlertKind.BackupCheckFailed.Of(unit, $"{unit} {failedProof}", "fleetctl data", verb, unit);
             }
 
             if (BackupTimes.FindFailure(job, record) is { } failure)
             {
-                yield return AlertKind.DataBackupFailed.Of(unit, $"{unit} {failure}", Hint.Line("data backup", unit));
+                yield return AlertKind.DataBackupFailed.Of(unit, $"{unit} {failure}", "fleetctl data backup", unit);
             }
             else if (BackupTimes.FindDelay(job, record, facts.Now) is { } delay)
             {
-                yield return AlertKind.DataBackupOverdue.Of(unit, $"{unit} {delay}", Hint.Line("data backup", unit));
+                yield return AlertKind.DataBackupOverdue.Of(unit, $"{unit} {delay}", "fleetctl data backup", unit);
             }
         }
     }

@@ -1,7 +1,6 @@
 using Coreutil.Core.Go;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -91,7 +90,7 @@ internal static class MachineFaults
         {
             string cause = $"{daemon} on {name} has hung, so systemd has restarted it";
             string unit = daemon == "etcd" ? "etcd" : "fleet";
-            yield return AlertKind.DaemonRestarted.Of($"{id}:{daemon}", cause, $"journalctl -u {unit}");
+            yield return AlertKind.DaemonRestarted.Of($"{id}:{daemon}", cause, "journalctl -u", unit);
         }
 
         foreach (var disk in vitals.FullDisks)
@@ -108,7 +107,7 @@ internal static class MachineFaults
 
         foreach (var (unit, text) in vitals.BlockedConnections)
         {
-            yield return AlertKind.ConnectBlocked.Of(id, $"{unit} {text}", Hint.Line("why", unit));
+            yield return AlertKind.ConnectBlocked.Of(id, $"{unit} {text}", "fleetctl why", unit);
         }
 
         if (vitals.Kills is var (count, largest, bytes))

@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
@@ -67,7 +66,7 @@ internal static class OperationFaults
             else if (code != ReasonCode.Aborted && facts.Snapshot.Jobs.Values.Any(job => job.TargetMachine == id))
             {
                 string cause = $"the drain of {facts.NameOf(id)} is halted: {reason}";
-                yield return AlertKind.OperationHalted.Of($"drain {id}", cause, Hint.Line("drain", id));
+                yield return AlertKind.OperationHalted.Of($"drain {id}", cause, "fleetctl drain", id);
             }
         }
     }
@@ -80,8 +79,8 @@ internal static class OperationFaults
             if (operation is { Phase: OperationPhase.Halted, Reason: { } reason } && !IsSettled(operation, reason))
             {
                 string subject = SubjectOf(operation);
-                string next = reason.Unit is { } unit ? Hint.Line("why", unit) : AdviseRetry(operation);
-                yield return AlertKind.OperationHalted.Of(subject, $"'{subject}' is halted: {reason.Text}", next);
+                string next = reason.Unit is null ? AdviseRetry(operation) : "fleetctl why";
+                yield return AlertKind.OperationHalted.Of(subject, $"'{subject}' is halted: {reason.Text}", next, reason.Unit);
             }
         }
 

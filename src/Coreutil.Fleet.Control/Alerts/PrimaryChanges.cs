@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
@@ -50,7 +49,7 @@ internal static class PrimaryChanges
     {
         string cause = $"{Place(present)} has replaced {Place(former)} as the primary, and no command of fleet has asked for that";
         string verb = snapshot.Machines.ContainsKey(former.Machine) ? "logs" : "why";
-        return AlertKind.PrimaryChanged.Of(service, cause, Hint.Line(verb, former.Unit)).Alert;
+        return AlertKind.PrimaryChanged.Of(service, cause, "fleetctl", verb, former.Unit).Alert;
 
         string Place(KnownPrimary primary) => $"{primary.Unit} on {AlertFacts.NameOf(primary.Machine, snapshot)}";
     }

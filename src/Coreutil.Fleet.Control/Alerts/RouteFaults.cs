@@ -1,7 +1,6 @@
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Alerts;
@@ -57,7 +56,7 @@ internal static class RouteFaults
             bool isPlaced = unit.IsGlobal || facts.Snapshot.Machines.ContainsKey(unit.TargetMachine ?? "");
             var (reason, verb) = isPlaced ? (trouble ?? "does not run", "logs") : ("is not on a reachable machine", "why");
             string cause = $"{route} has no healthy instance: {unit.Name} {reason}{NameFailedService(unit, table)}";
-            return AlertKind.RouteDown.Of(route.Address, cause, Hint.Line(verb, unit.Name));
+            return AlertKind.RouteDown.Of(route.Address, cause, "fleetctl", verb, unit.Name);
         }
 
         if (!ingresses.Any(Reaches))
@@ -86,8 +85,8 @@ internal static class RouteFaults
             string? instance = serving.FirstOrDefault(one => one.Endpoint == visits?.Endpoint).State?.UnitName;
             string symptom = visits?.Hangs == true ? "does not answer" : "returns 5xx, breaks off or is given up";
             string cause = $"{route} fails at the ingress on {facts.NameOf(witness.Id)}: {instance ?? unit.Service} {symptom}";
-            string next = Hint.Line("logs", instance ?? serving[0].State.UnitName);
-            return AlertKind.RouteFails.Of(route.Address, cause + NameFailedService(unit, table), next);
+            string logged = instance ?? serving[0].State.UnitName;
+            return AlertKind.RouteFails.Of(route.Address, cause + NameFailedService(unit, table), "fleetctl logs", logged);
         }
 
         return null;

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
@@ -63,7 +62,7 @@ internal static class UnitFaults
 
     private static IEnumerable<Fault> FindWithoutPrimary(AlertFacts facts) =>
         from lack in Primaries.FindMissing(ClusterState.Of(facts.Snapshot), facts.Snapshot.Jobs.Keys)
-        select AlertKind.NoPrimary.Of(Instance.ServiceOf(lack.Unit!), lack.Text, Hint.Line("logs", lack.Unit));
+        select AlertKind.NoPrimary.Of(Instance.ServiceOf(lack.Unit!), lack.Text, "fleetctl logs", lack.Unit);
 
     private static IEnumerable<Fault> FindOverdue(AlertFacts facts) =>
         from timer in facts.Snapshot.Jobs.Values
@@ -74,13 +73,13 @@ internal static class UnitFaults
         let service = timer.Requirements.Triggered!
         where facts.Snapshot.Jobs.GetValueOrDefault(service) is not { } job || !RunningJobs.IsDaemon(job)
         let cause = $"{timer.Name} misses its firings, because {service} has been running since {started:u}"
-        select AlertKind.TimerOverdue.Of(timer.Name, cause, Hint.Line("logs", service));
+        select AlertKind.TimerOverdue.Of(timer.Name, cause, "fleetctl logs", service);
 
     private static IEnumerable<Fault> FindWarnings(AlertFacts facts) =>
         from job in facts.Snapshot.Jobs.Values
         where job.TargetState == TargetState.Launched && !job.HasRun && !facts.Changing.Contains(job.Name)
         from warning in UnitWarnings.OfSettings(job, facts.Snapshot)
-        select AlertKind.UnitHasWarning.Of(job.Name, $"{job.Name} {warning}", Hint.Line("why", job.Name));
+        select AlertKind.UnitHasWarning.Of(job.Name, $"{job.Name} {warning}", "fleetctl why", job.Name);
 
     private static IEnumerable<Fault> FindRestarts(AlertFacts facts)
     {
@@ -92,7 +91,7 @@ internal static class UnitFaults
             where row.Restarts > 0 && row.State is not (UnitRow.Stopped or UnitRow.Stopping)
             where facts.Restarts.CountRecent(row) > MostRestarts || inheritedUnits.Contains(row.Name)
             let cause = $"{row.Name} keeps restarting on {facts.NameOf(row.Machine)}"
-            select AlertKind.UnitRestartsOften.Of(row.Name, cause, Hint.Line("logs", row.Name));
+            select AlertKind.UnitRestartsOften.Of(row.Name, cause, "fleetctl logs", row.Name);
     }
 
     private static IEnumerable<Fault> FindOfData(AlertFacts facts)
@@ -107,11 +106,11 @@ internal static class UnitFaults
 
             if (isWaiting)
             {
-                yield return AlertKind.UnitWaitsForData.Of(unit, $"{unit} {text}", Hint.Line("why", unit));
+                yield return AlertKind.UnitWaitsForData.Of(unit, $"{unit} {text}", "fleetctl why", unit);
             }
             else if (UnitWarnings.FindLackOfData(job, facts.Snapshot) is { } lack)
             {
-                yield return AlertKind.UnitAwayFromData.Of(unit, $"{unit} {lack}", Hint.Line("why", unit));
+                yield return AlertKind.UnitAwayFromData.Of(unit, $"{unit} {lack}", "fleetctl why", unit);
             }
         }
     }
@@ -126,6 +125,6 @@ internal static class UnitFaults
         }
 
         string verb = facts.Snapshot.Machines.ContainsKey(row.Machine) ? "logs" : "why";
-        return kind.Of(row.Name, $"{row.Name} {what}{place}{detail}", Hint.Line(verb, row.Name));
+        return kind.Of(row.Name, $"{row.Name} {what}{place}{detail}", "fleetctl", verb, row.Name);
     }
 }

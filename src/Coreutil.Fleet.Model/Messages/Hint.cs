@@ -6,16 +6,11 @@ namespace Coreutil.Fleet.Messages;
 public static class Hint
 {
     /// <summary>Returns a command in quotes, for the middle of a sentence.</summary>
-    public static string Of(string command, params IEnumerable<string?> arguments)
-    {
-        string line = Line(command, arguments);
-        return line.Contains('\'', StringComparison.Ordinal) ? $"\"{line}\"" : $"'{line}'";
-    }
+    public static string Of(string command, params IEnumerable<string?> arguments) => ShellWord.InSentence(Line(command, arguments));
 
     /// <param name="command">The fixed words, such as <c>data restore --force</c>.</param>
     /// <param name="arguments">The names from the cluster or from the user. Null is left out.</param>
-    public static string Line(string command, params IEnumerable<string?> arguments) =>
-        $"fleetctl {command} {ShellWord.Join(arguments.OfType<string>())}".TrimEnd();
+    public static string Line(string command, params IEnumerable<string?> arguments) => ShellWord.Line($"fleetctl {command}", arguments);
 
     /// <summary>Like <see cref="Of"/>, for a command that needs <c>--app</c> if there is an application.</summary>
     public static string ForApp(string? app, string command, params IEnumerable<string?> arguments) =>

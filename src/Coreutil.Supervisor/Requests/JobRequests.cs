@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Supervisor.Jobs;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Supervision;
@@ -135,7 +136,7 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
         return refusal is null ? (job, null, 0) : Refuse(refusal.IsNotFound ? ExitNotFound : 1, refusal.Reason, hasAdvice: !refusal.IsNotFound && unit.State.Loading != LoadStatus.Masked);
 
         (Job? Job, string? Refusal, int ExitCode) Refuse(int code, string why, bool hasAdvice = false) =>
-            (null, $"Failed to {verb} {name}: {why}{(hasAdvice ? $"\nSee unitd's log and 'unitctl status {name}' for details." : "")}", code);
+            (null, $"Failed to {verb} {name}: {why}{(hasAdvice ? AdviseOnLoad(name) : "")}", code);
     }
 
     /// <summary>Returns a warning if another unit may start the stopped one again. Otherwise returns null.</summary>
@@ -150,12 +151,13 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
     {
         JobResult.Done => null,
         JobResult.Canceled => $"Job for {job.Unit.Name} canceled.",
-        JobResult.Dependency => $"A dependency job for {job.Unit.Name} failed. See 'unitctl journal {job.Unit.Name}' for details.",
+        JobResult.Dependency => $"A dependency job for {job.Unit.Name} failed. See {Hint("journal", job.Unit.Name)} for details.",
         JobResult.Timeout => $"Job for {job.Unit.Name} timed out.",
         JobResult.Unsupported => $"Operation on or unit type of {job.Unit.Name} not supported on this system.",
         JobResult.Invalid => $"{job.Unit.Name} is not active, cannot reload.",
         JobResult.Assert => $"Assertion failed on job for {job.Unit.Name}.",
-        _ => $"Job for {job.Unit.Name} failed{Because(job.Unit.Result)}.\nSee \"unitctl status {job.Unit.Name}\" and \"unitctl journal {job.Unit.Name}\" for details.",
+        _ => $"Job for {job.Unit.Name} failed{Because(job.Unit.Result)}.\n"
+            + $"See \"{Line("status", job.Unit.Name)}\" and \"{Line("journal", job.Unit.Name)}\" for details.",
     };
 
     private static string Because(ServiceResult result) => result switch
@@ -170,4 +172,10 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
         ServiceResult.StartLimitHit => " because start of the service was attempted too often",
         _ => "",
     };
+
+    private static string AdviseOnLoad(string unit) => $"\nSee unitd's log and {Hint("status", unit)} for details.";
+
+    private static string Hint(string verb, string unit) => ShellWord.InSentence(Line(verb, unit));
+
+    private static string Line(string verb, string unit) => ShellWord.Line("unitctl", [verb, unit]);
 }

@@ -34,7 +34,7 @@ public sealed class AlertMessageTests
     {
         const string Unit = @"web@my\x2dshop.service";
 
-        var fault = AlertKind.UnitFailed.Of(Unit, $"{Unit} has failed", $"fleetctl logs {Unit}");
+        var fault = AlertKind.UnitFailed.Of(Unit, $"{Unit} has failed", "fleetctl logs", Unit);
 
         Assert.Equal((Unit, $"fleetctl logs '{Unit}'"), (fault.Alert.Subject, fault.Alert.Next));
     }

@@ -90,6 +90,14 @@ public sealed class UnitFaultsTests
         Assert.Equal("", Find(_row));
     }
 
+    [Fact]
+    public void The_command_of_an_alert_has_the_name_of_its_unit_in_one_pair_of_quotes()
+    {
+        Find(_row with { Name = @"b@x\x2dy.service", State = UnitRow.Failed });
+
+        Assert.EndsWith(@" 'b@x\x2dy.service'", Assert.Single(_known).Next, StringComparison.Ordinal);
+    }
+
     private string Find(UnitRow row)
     {
         _restarts.Add([row], DateTimeOffset.UnixEpoch);
