@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
@@ -44,6 +45,12 @@ public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
         if (existing is null && body.Options.IsEmpty)
         {
             refusal = new(StatusCodes.Status409Conflict, "unit does not exist and options field empty");
+            return null;
+        }
+
+        if (OptionLines.Refuse(body.Options) is { } badLines && !AreStored(body.Options, name, snapshot))
+        {
+            refusal = Refusal.BadRequest(badLines);
             return null;
         }
 
@@ -106,6 +113,11 @@ public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
         string file = before is null ? "submit" : "replace";
         return Target == (before ?? TargetState.Inactive) ? file : $"{file} and {command}";
     }
+
+    /// <summary>True if the unit or its template has these options already, so a stored file can still be started.</summary>
+    private static bool AreStored(ImmutableArray<UnitOption> options, string name, RegistrySnapshot snapshot) =>
+        ((string[])[name, UnitName.Template(name) ?? name])
+            .Any(stored => snapshot.Jobs.GetValueOrDefault(stored) is { } job && UnitText.Read(job.Unit.Text).SequenceEqual(options));
 }
 
 public sealed record Refusal(int Status, string Message)

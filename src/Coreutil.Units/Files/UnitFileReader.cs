@@ -103,5 +103,5 @@ public static class UnitFileReader
     }
 
     /// <summary>True if the line ends with a backslash that is not itself escaped.</summary>
-    private static bool EndsInBackslash(string line) => (line.Length - line.AsSpan().TrimEnd('\\').Length) % 2 == 1;
+    public static bool EndsInBackslash(string line) => (line.Length - line.AsSpan().TrimEnd('\\').Length) % 2 == 1;
 }
