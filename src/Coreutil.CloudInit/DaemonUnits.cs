@@ -36,7 +36,7 @@ public static class DaemonUnits
     public static ImmutableArray<ConfigUnit> WithLastingSettings(ImmutableArray<ConfigUnit> units, Func<string, bool> exists)
     {
         bool isEnabled = units.Any(unit => unit is { IsEnabled: true, Name: Etcd or Etcd2 or Fleet or FleetSocket });
-        var copies = units.Where(unit => unit is { IsRuntime: true, DropIns: [(Settings, _)] } && (isEnabled || exists($"/etc/systemd/system/{unit.Name}.d/{LastingSettings}")))
+        var copies = units.Where(unit => HasSettings(unit) && (isEnabled || exists($"/etc/systemd/system/{unit.Name}.d/{LastingSettings}")))
             .Select(unit => new ConfigUnit { Name = unit.Name, DropIns = [(LastingSettings, unit.DropIns[0].Content)] });
         return [.. copies, .. units];
     }
@@ -48,6 +48,9 @@ public static class DaemonUnits
             .Select(name => new ConfigUnit { Name = name, IsRuntime = true, DropIns = [(DropInNames.OwnDaemon, "")] }),
         .. units,
     ];
+
+    /// <summary>True for the entry that a section such as <c>coreos.fleet</c> has become.</summary>
+    internal static bool HasSettings(ConfigUnit unit) => unit is { IsRuntime: true, DropIns: [(Settings, _)] };
 
     private static bool Runs(ImmutableArray<ConfigUnit> units, string name) =>
         units.Any(unit => unit.Name == name && (unit.IsEnabled || unit.Command is not ("" or "stop")));

@@ -21,21 +21,31 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
 {
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const UnixFileMode Enterable = Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
-    private const string AdministratorName = "core";
-    private const string ThisProgram = "/proc/self/exe";
 
     private static readonly ImmutableArray<string> _unitDirectories = ["/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
     private readonly PendingSyncs _unsynced = new();
     private bool _hasFailed;
 
+    /// <summary>True if ssh keys that the text lacks still log in, because the text has errors or warnings.</summary>
+    public bool KeepsUnlistedKeys { get; private set; }
+
     private bool IsUnitd => files.IsThisMachine && manager[0] != "systemctl";
 
-    /// <summary>Applies the configuration. Returns true if every step succeeded.</summary>
+    /// <summary>Applies the configuration, apart from its ssh keys. Returns true if every step succeeded.</summary>
     /// <param name="config">The configuration.</param>
     /// <param name="addresses">Variables to write to /etc/environment, for units that read this file.</param>
     /// <param name="cancel">Cancels the running step.</param>
-    public async Task<bool> ApplyAsync(CloudConfig config, ImmutableSortedDictionary<string, string> addresses, CancellationToken cancel)
+    public Task<bool> ApplyAsync(CloudConfig config, ImmutableSortedDictionary<string, string> addresses, CancellationToken cancel) =>
+        ApplyAsync(config, addresses, keys: new(), workspace: null, cancel);
+
+    /// <param name="workspace">The directory with the record of the ssh keys. Null leaves all keys alone.</param>
+    internal async Task<bool> ApplyAsync(
+        CloudConfig config,
+        ImmutableSortedDictionary<string, string> addresses,
+        ListedKeys keys,
+        string? workspace,
+        CancellationToken cancel)
     {
         if (config.Hostname.Length > 0)
         {
@@ -47,9 +57,9 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
             await TryAsync($"user {user.Name}", () => SetUserAsync(user, cancel));
         }
 
-        if (config.AuthorizedKeys.Length > 0)
+        if (workspace is not null)
         {
-            await TryAsync($"keys of user {AdministratorName}", () => AuthorizeAsync(AdministratorName, config.AuthorizedKeys, cancel));
+            await SetKeysAsync(keys, new(files, run, workspace), cancel);
         }
 
         foreach (var file in config.Files)
@@ -90,11 +100,12 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
             return false;
         }
 
+        string command = $"\"{GoPath.Join("/", path).Replace("%", "%%", StringComparison.Ordinal)}\"";
         await SetUnitsAsync([new()
         {
             Name = "coreos-cloudinit-user-data.service",
             IsRuntime = true,
-            Content = $"[Unit]\nDescription=The user-data script of this machine\n\n[Service]\nExecStart={path}\n",
+            Content = $"[Unit]\nDescription=The user-data script of this machine\n\n[Service]\nExecStart={command}\n",
             Command = "restart",
         }], cancel);
         return !_hasFailed;
@@ -108,12 +119,29 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
             await take();
             log($"{step}: done");
         }
-        catch (Exception failure) when (failure is CloudInitException or IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception failure) when (IsOfStep(failure))
         {
             _hasFailed = true;
             log($"{step}: {failure.Reason()}");
         }
     }
+
+    /// <summary>Only a failure gets a line.</summary>
+    private void TryQuietly(string step, Action take)
+    {
+        try
+        {
+            take();
+        }
+        catch (Exception failure) when (IsOfStep(failure))
+        {
+            _hasFailed = true;
+            log($"{step}: {failure.Reason()}");
+        }
+    }
+
+    private static bool IsOfStep(Exception failure) =>
+        failure is CloudInitException or IOException or UnauthorizedAccessException or ArgumentException;
 
     private async Task RunAsync(string program, IReadOnlyList<string> arguments, string input, CancellationToken cancel)
     {
@@ -156,11 +184,6 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
             await RunAsync("chpasswd", [.. image, "--encrypted"], $"{user.Name}:{user.PasswordHash}\n", cancel);
             _unsynced.AddDirectory(files.Resolve("/etc"));
         }
-
-        if (user.AuthorizedKeys.Length > 0)
-        {
-            await AuthorizeAsync(user.Name, user.AuthorizedKeys, cancel);
-        }
     }
 
     private async Task AddUserAsync(IReadOnlyList<string> arguments, CancellationToken cancel)
@@ -178,16 +201,33 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
         }
     }
 
-    private async Task AuthorizeAsync(string name, ImmutableArray<string> keys, CancellationToken cancel)
+    /// <summary>The keys arrive even if their record cannot be read or written, so that the administrator can repair it.</summary>
+    private async Task SetKeysAsync(ListedKeys keys, KeySetup setup, CancellationToken cancel)
     {
-        if (FindUser(name) is null)
+        TryQuietly($"file {setup.RecordPath}", setup.Read);
+        foreach (var plan in keys.Plan(setup.Recorded))
         {
-            throw new CloudInitException($"there is no user {name}; add it under users");
+            TryQuietly($"file {setup.RecordPath}", () => setup.Record(plan.User, plan.Meanwhile));
+            await TryAsync($"keys of user {plan.User}", () => SetKeysAsync(plan, setup, cancel));
+        }
+    }
+
+    private async Task SetKeysAsync(KeyPlan plan, KeySetup setup, CancellationToken cancel)
+    {
+        if (FindUser(plan.User) is not null)
+        {
+            await setup.ChangeAsync(plan, cancel);
+        }
+        else if (plan.Change.Listed.Length > 0)
+        {
+            throw new CloudInitException($"there is no user {plan.User}; add it under users");
         }
 
-        if (await run(ThisProgram, [AuthorizedKeys.Applet, files.Resolve("/"), name], string.Join('\n', keys), cancel) != 0)
+        setup.Record(plan.User, plan.Afterwards);
+        if (plan.KeepsUnlisted)
         {
-            throw new CloudInitException("the keys were not added");
+            KeepsUnlistedKeys = true;
+            log($"keys of user {plan.User}: those that the text lacks still log in, because it may be misread: correct the lines above");
         }
     }
 
@@ -232,13 +272,24 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     /// <summary>Sets up the units. All files are written, and the unit manager has read them, before the first unit is started.</summary>
     private async Task SetUnitsAsync(ImmutableArray<ConfigUnit> units, CancellationToken cancel)
     {
+        var written = units;
         units = HasOwnFile(DaemonUnits.Etcd) && !HasOwnFile(DaemonUnits.Etcd2) ? DaemonUnits.WithOneEtcd(units) : units;
+        if (written.Any(unit => unit.Name == DaemonUnits.Etcd && DaemonUnits.HasSettings(unit) && !units.Contains(unit)))
+        {
+            log("warning: coreos.etcd has no effect, because the text starts etcd2.service: move its settings to coreos.etcd2");
+        }
+
         units = DaemonUnits.WithLastingSettings(units, path => File.Exists(files.Of(path)));
         units = IsUnitd ? DaemonUnits.ForUnitd(units) : units;
         var present = units.Where(unit => !unit.IsOptional || HasOwnFile(unit.Name)).ToArray();
         foreach (var unit in present)
         {
             await TryAsync($"unit {unit.Name}", () => WriteUnitAsync(unit));
+        }
+
+        foreach (var unit in present.Where(DaemonUnits.HasSettings))
+        {
+            WarnOfOverrides(unit.Name);
         }
 
         // systemd would read all units again for each one. One reload follows below.
@@ -271,6 +322,22 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
         foreach (var unit in present.Where(unit => unit.Command.Length > 0 && !unit.IsNetwork))
         {
             await TryAsync($"{unit.Command} {unit.Name}", () => RunAsync(manager[0], [.. manager[1..], unit.Command, unit.Name], "", cancel));
+        }
+    }
+
+    /// <summary>The override stays, because the administrator of this machine may mean it.</summary>
+    private void WarnOfOverrides(string unit)
+    {
+        try
+        {
+            foreach (string warning in new OverriddenSettings(files, unit).Describe())
+            {
+                log($"unit {unit}: warning: {warning}");
+            }
+        }
+        catch (Exception unreadable) when (IsOfStep(unreadable))
+        {
+            log($"unit {unit}: warning: cannot tell whether other files override its settings: {unreadable.Reason()}");
         }
     }
 

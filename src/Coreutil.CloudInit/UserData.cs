@@ -7,7 +7,7 @@ namespace Coreutil.CloudInit;
 /// <summary>What the user-data asks of a machine, after the addresses of this machine were inserted.</summary>
 public sealed record UserData
 {
-    /// <summary>The cloud-config, together with the host name and the keys of the metadata.</summary>
+    /// <summary>The cloud-config, together with the host name of the metadata.</summary>
     public CloudConfig Config { get; private init; } = new();
 
     /// <summary>Empty unless the user-data is a script.</summary>
@@ -22,11 +22,13 @@ public sealed record UserData
     /// <summary>Ignition applies such a config at the first boot, so there is nothing to do.</summary>
     public bool IsIgnition { get; private init; }
 
+    internal ListedKeys Keys { get; private init; } = new();
+
     /// <summary>Reads and checks the user-data. A run and --validate have no other check, so they have the same findings.</summary>
     public static UserData Read(MachineData data, Daemons daemons, MachineAddresses addresses)
     {
         var read = ReadContent(data.Content, daemons, addresses);
-        var config = read.Config with { AuthorizedKeys = [.. read.Config.AuthorizedKeys, .. data.AuthorizedKeys] };
+        var config = read.Config;
         var findings = read.Findings;
         if (config.Hostname.Length == 0 && data.Hostname.Length > 0 && !read.IsIgnition)
         {
@@ -43,21 +45,32 @@ public sealed record UserData
         return read with
         {
             Config = config,
+            Keys = read.Keys with { OfMetadata = data.AuthorizedKeys, Source = data.Source, Quality = QualityOf(read.Findings) },
             Addresses = addresses.FindAll(),
             Findings = [.. findings.OrderBy(finding => finding.Line).ThenBy(finding => finding.Column)],
         };
     }
 
     /// <summary>Applies the configuration, and runs the script if that has succeeded. Returns true if every step succeeded.</summary>
-    /// <param name="workspace">The directory in which the script is saved.</param>
+    /// <param name="workspace">The directory for the script and the record of the ssh keys.</param>
     public async Task<bool> ApplyAsync(MachineSetup setup, string workspace, CancellationToken cancel)
     {
-        if (!await setup.ApplyAsync(Config, Addresses, cancel))
+        if (!await setup.ApplyAsync(Config, Addresses, Keys, workspace, cancel))
         {
             return false;
         }
 
         return Script.IsEmpty || await setup.RunScriptAsync(Script, workspace, cancel);
+    }
+
+    private static TextQuality QualityOf(ImmutableArray<Finding> findings)
+    {
+        if (findings.Any(finding => finding.IsError))
+        {
+            return TextQuality.HasErrors;
+        }
+
+        return findings.All(finding => finding.IsAdvice) ? TextQuality.Sound : TextQuality.HasWarnings;
     }
 
     private static UserData ReadContent(ReadOnlyMemory<byte> content, Daemons daemons, MachineAddresses addresses)
@@ -114,7 +127,7 @@ public sealed record UserData
     {
         var (inserted, _, unknownAddresses) = addresses.Insert(text);
         var (config, findings) = CloudConfigReader.Read(inserted, daemons);
-        return new() { Config = config, Findings = [.. unknownAddresses, .. findings] };
+        return new() { Config = config, Keys = new() { OfText = ListedKeys.In(config) }, Findings = [.. unknownAddresses, .. findings] };
     }
 
     private static UserData ReadScript(ReadOnlyMemory<byte> script, MachineAddresses addresses)

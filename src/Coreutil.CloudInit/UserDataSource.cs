@@ -51,7 +51,9 @@ public abstract record UserDataSource
     {
         // A pipe can block for ever, so the read has its own thread, and Ctrl-C ends only the wait for it.
         protected override Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel) =>
-            Task.Run(() => new MachineData(ReadFile(Path)), cancel).WaitAsync(cancel);
+            Task.Run(() => new MachineData(ReadFile(Path)) { Source = Name }, cancel).WaitAsync(cancel);
+
+        private string? Name => FileKinds.Of(Path) == FileKind.Regular ? System.IO.Path.GetFullPath(Path) : null;
     }
 
     /// <summary>Downloads the user-data. It waits for the network, because the network may not be ready at boot.</summary>
@@ -93,7 +95,7 @@ public abstract record UserDataSource
             {
                 try
                 {
-                    return new(Unpack(await GetAsync(client, time, cancel), Url));
+                    return new(Unpack(await GetAsync(client, time, cancel), Url)) { Source = Url };
                 }
                 catch (Exception failure) when (MayPass(failure) && !cancel.IsCancellationRequested && time.GetElapsedTime(start) < _longestWait)
                 {
@@ -120,7 +122,8 @@ public abstract record UserDataSource
                 throw new DirectoryNotFoundException($"{latest}: {Permission.WhyNotFound(latest)}; mount the config drive at {Directory}");
             }
 
-            var data = new MachineData(ReadIfPresent(Path.Combine(latest, "user_data"), ReadFile) ?? []);
+            string text = Path.Combine(latest, "user_data");
+            var data = new MachineData(ReadIfPresent(text, ReadFile) ?? []) { Source = Path.GetFullPath(text) };
             string description = Path.Combine(latest, "meta_data.json");
             var json = ReadIfPresent(description, path => TextFile.Read(path));
             return Task.FromResult(json is null ? data : Describe(data, json.Text, description));
@@ -177,5 +180,9 @@ public sealed record MachineData(ReadOnlyMemory<byte> Content)
 {
     public string Hostname { get; init; } = "";
 
-    public ImmutableArray<string> AuthorizedKeys { get; init; } = [];
+    /// <summary>Null if the source has no metadata.</summary>
+    public ImmutableArray<string>? AuthorizedKeys { get; init; }
+
+    /// <summary>The path or URL by which a later run knows the same text. Null for a pipe, which can bring any text.</summary>
+    public string? Source { get; init; }
 }

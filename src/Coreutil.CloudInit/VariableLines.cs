@@ -22,12 +22,13 @@ public static partial class VariableLines
         }
 
         var present = lines.Select(NameOf).ToHashSet();
-        lines.AddRange(values.Where(pair => !present.Contains(pair.Key)).Select(pair => $"{pair.Key}={pair.Value}"));
+        lines.AddRange(values.Where(pair => !present.Contains(pair.Key)).Select(pair => Format(pair.Key, pair.Value)));
         return string.Concat(lines.Select(line => line + "\n"));
     }
 
+    /// <summary>Reads a variable as the unit manager does. An empty value counts as none.</summary>
     public static string? Get(string text, string name) =>
-        text.Split('\n').LastOrDefault(line => NameOf(line) == name)?[(name.Length + 1)..].Trim().Trim('"', '\'') is { Length: > 0 } value ? value : null;
+        EnvironmentText.ParseFile(text).LastOrDefault(variable => variable.Key == name).Value is { Length: > 0 } value ? value : null;
 
     /// <summary>Reads a variable as a shell does, which allows <c>export</c>, indentation and a comment after the value.</summary>
     public static string? GetAsShell(string text, string name)
@@ -51,7 +52,14 @@ public static partial class VariableLines
         }
 
         var comment = Assignment().Match(line).Groups["comment"];
-        return comment.Success ? [comment.Value, $"{name}={value}"] : [$"{name}={value}"];
+        return comment.Success ? [comment.Value, Format(name, value)] : [Format(name, value)];
+    }
+
+    /// <summary>Writes quotes only where the value would change without them, because some readers of these files keep them.</summary>
+    private static string Format(string name, string value)
+    {
+        string plain = $"{name}={value}";
+        return (Get(plain, name) ?? "") == value ? plain : EnvironmentText.FormatLine(name, value)[..^1];
     }
 
     [GeneratedRegex("""^\s*(?:export\s+)?(?<name>\w+)=(?<value>(?>"[^"]*"|'[^']*'|(?!\s#).)*)\s?(?<comment>#.*)?""")]

@@ -50,6 +50,20 @@ public sealed class BusyBoxCloudInitTests : IDisposable
         Assert.Equal("/root/image/var/home/ann/.ssh/authorized_keys\n", outcome.Of("coreos-cloudinit"));
     }
 
+    // The image has no /dev, and the new file of keys is staged below a random name.
+    [Fact]
+    public async Task A_key_that_leaves_the_text_leaves_the_image()
+    {
+        var outcome = await RunAsync(KeysOfAnn, """
+            mkdir -p /image/etc; cp /etc/passwd /image/etc/; cp -a /home /image/
+            coreos-cloudinit --from-file /user-data --root /image
+            cd /image/home/ann/.ssh; echo mine >>authorized_keys; echo '#cloud-config' >/user-data
+            coreos-cloudinit --from-file /user-data --root /image; stat -c "%a %u" authorized_keys; cat authorized_keys
+            """);
+
+        Assert.Equal("600 1000\nmine\n", outcome.Of("coreos-cloudinit"));
+    }
+
     [Fact]
     public async Task A_new_user_names_the_package_that_it_needs()
     {

@@ -15,6 +15,16 @@ public sealed class VariableLinesTests
         Assert.Equal(after, VariableLines.Set(before, ImmutableSortedDictionary<string, string>.Empty.Add("A", "1").Add("B", "2")));
 
     [Theory]
+    [InlineData("a=b c", "A=a=b c\n")]
+    [InlineData("a\\b", "A=\"a\\\\b\"\n")]
+    [InlineData("'a'\nB=b", "A=\"'a'\nB=b\"\n")]
+    public void A_value_gets_quotes_if_it_would_change_without_them(string value, string text)
+    {
+        Assert.Equal(text, VariableLines.Set("", ImmutableSortedDictionary<string, string>.Empty.Add("A", value)));
+        Assert.Equal(value, VariableLines.Get(text, "A"));
+    }
+
+    [Theory]
     [InlineData("A=1\nA=\"2\"\n", "2")]
     [InlineData("AA=1\nA=\n", null)]
     public void The_last_value_counts_and_an_empty_one_does_not(string text, string? value) => Assert.Equal(value, VariableLines.Get(text, "A"));

@@ -58,7 +58,8 @@ internal static class CloudInitCommand
         ImmutableArray<string> manager = hasSystemd ? ["systemctl"] : [context.ExecutablePath, UnitctlApplet.Declaration.Name];
         var setup = new MachineSetup(files, HostPrograms.RunAsync, manager, Report, context.Progress);
         bool isDone = await userData.ApplyAsync(setup, request.Workspace, cancel);
-        bool isSound = request.IgnoresFaults || !userData.Findings.Any(finding => finding.IsError);
+        bool hasFaults = setup.KeepsUnlistedKeys || userData.Findings.Any(finding => finding.IsError);
+        bool isSound = request.IgnoresFaults || !hasFaults;
         return isDone && isSound && saved is not null ? ExitCode.Success : ExitCode.Failure;
 
         void Report(string step) => context.Error.WriteLine($"coreos-cloudinit: {step}");

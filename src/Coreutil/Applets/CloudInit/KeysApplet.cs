@@ -1,18 +1,20 @@
 using System.CommandLine;
+using System.Text.Json;
 using Coreutil.CloudInit;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Terminals;
 
 namespace Coreutil.Applets.CloudInit;
 
-/// <summary>A hidden applet. coreos-cloudinit starts it to add the keys on its stdin with the rights of their user.</summary>
+/// <summary>A hidden applet. coreos-cloudinit starts it to change ssh keys, as its stdin says, with the rights of their user.</summary>
 internal static class KeysApplet
 {
     public static Applet Declaration { get; } = new()
     {
         Name = AuthorizedKeys.Applet,
-        Summary = "adds ssh keys for coreos-cloudinit",
+        Summary = "changes ssh keys for coreos-cloudinit",
         ManSection = 8,
         CreateCommand = CreateCommand,
         IsHidden = true,
@@ -30,17 +32,19 @@ internal static class KeysApplet
     private static async Task<int> RunAsync(AppletContext context, string root, string name, CancellationToken cancel)
     {
         string input = await context.In.ReadToEndAsync(cancel);
-        string[] keys = input.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         try
         {
             var users = new UserDatabase(new RootedPath(root).Resolve("/etc/passwd"));
-            AuthorizedKeys.AddAs(root, users.TryFindUser(name) ?? throw new IOException("there is no such user"), keys);
+            var user = users.TryFindUser(name) ?? throw new IOException("there is no such user");
+            AuthorizedKeys.ChangeAs(root, user, input, Report);
             return ExitCode.Success;
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or JsonException)
         {
             await context.Error.WriteLineAsync($"coreos-cloudinit: cannot write keys as user {name}: {failure.Reason()}");
             return ExitCode.Failure;
         }
+
+        void Report(string line) => context.Error.WriteLine($"coreos-cloudinit: keys of user {name}: {PlainText.Of(line)}");
     }
 }
