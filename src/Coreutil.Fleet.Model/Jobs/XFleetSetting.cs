@@ -31,6 +31,9 @@ public abstract class XFleetSetting(string name)
     /// <summary>Divides a line into values.</summary>
     public Func<string, IEnumerable<string>> Split { get; init; } = XFleetSyntax.Unquoted;
 
+    /// <summary>A value consists of words with quotes, which its own parser divides.</summary>
+    public bool HasParts { get; init; }
+
     /// <summary>Returns the lowest revision of a fleetd that may run a unit with this line.</summary>
     public Func<string, int> Revision { get; init; } = _ => AnyRevision;
 
@@ -62,6 +65,9 @@ public abstract class XFleetSetting(string name)
 
     /// <summary>True for the setting itself, and for those that need it, also through another one.</summary>
     public bool DependsOn(XFleetSetting other) => this == other || Needs?.DependsOn(other) == true;
+
+    /// <summary>True if a text with blanks, quotes or backslashes stays one value, also between quotes of the line.</summary>
+    public bool KeepsWhole(string text) => !HasParts && Split(text).SequenceEqual([text]) && Split($"\"{text}\"").Count() == 1;
 
     public abstract bool IsValid(string value);
 }

@@ -177,6 +177,7 @@ public static class XFleetTable
         Explain = FetchItem.FindError,
         Count = XFleetCount.All,
         Split = line => [Joined(line)],
+        HasParts = true,
         Revision = line => FetchItem.RevisionOf(Joined(line)),
         HasUrl = true,
         Warn = line => line.FindInDownload(),

@@ -12,9 +12,9 @@ using Coreutil.Fleet.Secrets;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
-using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Operations;
 using Coreutil.Fleetctl.Sessions;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Commands;
 
@@ -80,10 +80,9 @@ internal static class SecretCommand
                     $"Note: the line break at the end is a part of the value of {pair[0]}, except in a variable. 'printf %s' writes none.");
             }
 
-            if (VariableReferences.FindLine(values[pair[0]]) is { } number)
+            if (FindNotesOnVariables(pair[0], values[pair[0]]) is [var firstNote, ..])
             {
-                await context.Error.WriteLineAsync(
-                    $"Note: line {number} of {pair[0]} names another variable, which fleet does not fill in. Write its value there.");
+                await context.Error.WriteLineAsync(firstNote);
             }
 
             if (HasVariableInOtherEncoding(values[pair[0]]))
@@ -118,6 +117,16 @@ internal static class SecretCommand
         await SecretDeployCommand.WarnOfStaleAsync(context, secrets);
 
         return failed.Length == 0 ? ExitCode.Success : ExitCode.Failure;
+    }
+
+    /// <summary>Invalid lines get no note, because a secret need not be a file of variables.</summary>
+    private static List<string> FindNotesOnVariables(string secret, byte[] value)
+    {
+        var notes = new List<string>();
+        _ = EnvironmentText.ParseFile(TextFile.Decode(value, secret).Text, note: Add).ToList();
+        return notes;
+
+        void Add(int line, string note) => notes.Add($"Note: in line {line} of {secret} {note}.");
     }
 
     /// <summary>The machines do not refuse such a file, because units of 0.4.0 may run with one.</summary>

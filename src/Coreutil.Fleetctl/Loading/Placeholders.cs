@@ -39,7 +39,7 @@ public sealed partial class Placeholders
     /// <summary>The names of --set that no file has had so far.</summary>
     public IEnumerable<string> Unused => _unused;
 
-    /// <summary>Names each file of values that has lost a character, because it is not UTF-8.</summary>
+    /// <summary>The notes about the files of values. <c>--strict</c> accepts them.</summary>
     public IEnumerable<string> Warnings => _warnings;
 
     /// <summary>Returns the filled file. Its text keeps all lines in their places, so warnings name the right ones.</summary>
@@ -87,8 +87,9 @@ public sealed partial class Placeholders
 
         return file.IsDamaged
             ? throw new FleetApiException($"{path} is not UTF-8 text: save it as that")
-            : EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true);
+            : EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true, Note);
 
+        void Note(int line, string note) => _warnings.Add($"{path}:{line}: {note}");
         void Refuse(int line, string reason) => throw new FleetApiException($"{path}:{line}: {reason}");
     }
 
@@ -119,7 +120,7 @@ public sealed partial class Placeholders
     {
         string place = $"{path}:{line}";
         string filled = Placeholder().Replace(option.Value, Replace);
-        if (filled.Length == 0 && option.Value.Length > 0)
+        if (string.IsNullOrWhiteSpace(filled) && option.Value.Length > 0)
         {
             throw new FleetApiException($"{place}: {option.Value} is empty, which would reset {option.Name}=: give it a value");
         }

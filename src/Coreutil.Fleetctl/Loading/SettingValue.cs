@@ -28,14 +28,12 @@ internal static partial class SettingValue
             return null;
         }
 
-        if (WholeLineSetting().IsMatch(option.Name))
+        if (value.Any(letter => char.IsWhiteSpace(letter) || Separators.Contains(letter)) && !KeepsWhole(value, option))
         {
-            return value.TrimEnd().EndsWith('\\') ? "ends with a backslash, which would continue the line: remove it" : null;
+            return $"has a blank, a quote or a backslash, so it would not stay one value in {option.Name}=: use a name for each value";
         }
 
-        return value.Any(letter => char.IsWhiteSpace(letter) || Separators.Contains(letter))
-            ? $"has a blank, a quote or a backslash, so it would not stay one value in {option.Name}=: use a name for each value"
-            : null;
+        return value.TrimEnd().EndsWith('\\') ? "ends with a backslash, which would continue the line: remove it" : null;
     }
 
     /// <param name="position">The place of the value in the option's text.</param>
@@ -43,6 +41,7 @@ internal static partial class SettingValue
     {
         if (!HasWords(option))
         {
+            value = KnownSettings.HasEscapes(option.Name) ? value.Replace(@"\", @"\\", StringComparison.Ordinal) : value;
             value = IsOfQuadlet(option) ? value.Replace("$", "$$", StringComparison.Ordinal) : value;
             bool hasNoSpecifiers = option.Section == XFleetRequirements.Section || Percentage().IsMatch(value);
             return hasNoSpecifiers ? value : value.Replace("%", "%%", StringComparison.Ordinal);
@@ -68,14 +67,22 @@ internal static partial class SettingValue
     {
         ContainerSection.Typed => ContainerKeys.Find(option.Name) is { HasWords: true },
         BuildFile.Section => BuildFile.HasWords(option.Name),
-        _ => SettingWithWords().IsMatch(option.Name),
+        _ => option.Name == "Environment" || KnownSettings.IsCommand(option.Name),
     };
 
-    [GeneratedRegex("^(Environment|Exec(Condition|Reload|St(art|op)(Pre|Post)?))$")]
-    private static partial Regex SettingWithWords();
+    /// <summary>True if a setting without quoted words takes the value as it is. Quadlet removes quotes around a whole line.</summary>
+    private static bool KeepsWhole(string value, UnitOption option)
+    {
+        if (IsOfQuadlet(option))
+        {
+            bool isQuotedLine = option.Value.StartsWith('"') && value.AsSpan().ContainsAny('"', '\\');
+            return !isQuotedLine && value is not ['"', .., '"'];
+        }
 
-    [GeneratedRegex("^(Description|OnCalendar|WorkingDirectory|EnvironmentFile|SyslogIdentifier|.*Sec|(Condition|Assert|Path).+)$")]
-    private static partial Regex WholeLineSetting();
+        return option.Section == XFleetRequirements.Section
+            ? XFleetTable.Find(option.Name)?.KeepsWhole(value) != false
+            : !KnownSettings.IsList(option.Name);
+    }
 
     [GeneratedRegex("^[-@+!]*:")]
     private static partial Regex LiteralCommand();

@@ -36,10 +36,10 @@ public static partial class UnitFileProblems
         var ofSystemd = verified.Where(problem => !lines.Contains(problem.Line) || !problem.IsUnknown);
         if (IsFiredByFleet(name, text))
         {
-            ofSystemd = ofSystemd.Select(problem => problem.IsLenientCalendar ? problem with { IsAdvice = true } : problem);
+            ofSystemd = ofSystemd.Select(problem => problem.IsLenientCalendar ? problem with { IsAdvice = true, IsNote = true } : problem);
         }
 
-        UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).OrderBy(problem => problem.Line)];
+        UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).Concat(FindShellSyntax(text)).OrderBy(problem => problem.Line)];
         if (all.Length <= MostProblems)
         {
             return [.. all];
@@ -49,12 +49,19 @@ public static partial class UnitFileProblems
         {
             What = $"and {all.Length - MostProblems} more problems from here on",
             IsAdvice = all.Skip(MostProblems).All(problem => problem.IsAdvice),
+            IsNote = all.Skip(MostProblems).All(problem => problem.IsNote),
         };
         return [.. all.Take(MostProblems), summary];
     }
 
-    /// <summary>With <c>--strict</c> advice counts too, except about a line that works as it is written.</summary>
-    public static bool Fails(UnitProblem problem, bool isStrict) => !problem.IsAdvice || (isStrict && !problem.IsLenientCalendar);
+    /// <summary>With <c>--strict</c> advice counts too, except for a note.</summary>
+    public static bool Fails(UnitProblem problem, bool isStrict) => !problem.IsAdvice || (isStrict && !problem.IsNote);
+
+    private static IEnumerable<UnitProblem> FindShellSyntax(string text) =>
+        from placed in UnitFileReader.Read(text).Options
+        let note = ShellSyntax.FindNote(placed.Option)
+        where note is not null
+        select new UnitProblem(placed.Line, placed.Column, note) { IsAdvice = true, IsNote = true };
 
     /// <summary>fleet fires a timer with <c>Once=true</c> itself, so its calendar may have a form that only systemd refuses.</summary>
     private static bool IsFiredByFleet(string name, string text) => UnitName.Suffix(name) == "timer"

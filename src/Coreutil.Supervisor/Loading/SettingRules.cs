@@ -39,9 +39,8 @@ internal sealed class SettingRules(SpecifierContext specifiers)
         public Value Expanded() => this with { Text = Specifiers.Expand(Text, Unit, Context) };
     }
 
-    /// <param name="Check">Returns the fault of a value, or null.</param>
-    /// <param name="Split">Splits a list into words, each of which is checked. Null for a single value.</param>
-    private sealed record Rule(Func<Value, SettingFault?> Check, Func<string, IEnumerable<string>>? Split = null);
+    /// <param name="Check">Returns the fault of a value, or null. In a list it gets each word.</param>
+    private sealed record Rule(Func<Value, SettingFault?> Check);
 
     private static readonly FrozenDictionary<string, string> _names = new Dictionary<string, string>
     {
@@ -70,7 +69,7 @@ internal sealed class SettingRules(SpecifierContext specifiers)
 
         if (Find(option) is { } rule)
         {
-            foreach (string word in rule.Split?.Invoke(option.Value) ?? [option.Value])
+            foreach (string word in KnownSettings.IsList(option.Name) ? UnitSection.SplitWords(option.Value) : [option.Value])
             {
                 if (rule.Check(new(word, option.Name, unit, specifiers)) is { } fault)
                 {
@@ -90,9 +89,9 @@ internal sealed class SettingRules(SpecifierContext specifiers)
             return sound;
         }
 
-        if (rule.Split is not null)
+        if (KnownSettings.IsList(option.Name))
         {
-            string[] words = [.. rule.Split(option.Value)];
+            string[] words = UnitSection.SplitWords(option.Value);
             string[] good = [.. words.Where(word => IsSound(word))];
             return good.Length == words.Length ? sound : good.Length == 0 ? null : sound with { Value = string.Join(' ', good) };
         }
@@ -182,12 +181,12 @@ internal sealed class SettingRules(SpecifierContext specifiers)
         Add(Choice("bind IPv6 only value", "default both ipv6-only", takesBooleans: true), "BindIPv6Only");
         Add(Choice("socket protocol", "udplite sctp mptcp"), "SocketProtocol");
 
-        Add(new(DependencyFault, UnitSection.SplitWords), """
+        Add(new(DependencyFault), """
             Requires Requisite Wants BindsTo BindTo Upholds Conflicts Before After OnFailure OnSuccess PropagatesReloadTo PropagateReloadTo ReloadPropagatedFrom
             PropagateReloadFrom PropagatesStopTo StopPropagatedFrom PartOf JoinsNamespaceOf RequiresOverridable RequisiteOverridable
             """);
-        Add(new(UrlFault, UnitSection.SplitWords), "Documentation");
-        Add(new(Resolving('\'', value => PathFault(value)), UnitSection.SplitWords), "RequiresMountsFor");
+        Add(new(UrlFault), "Documentation");
+        Add(new(Resolving('\'', value => PathFault(value))), "RequiresMountsFor");
         foreach (string kind in (string[])["Condition", "Assert"])
         {
             Add(new(ConditionFault(Resolving(null, value => PathFault(value)))), Prefixed(kind, """
@@ -197,24 +196,24 @@ internal sealed class SettingRules(SpecifierContext specifiers)
             Add(new(ConditionFault(Resolving('\'', _ => null))), Prefixed(kind, "Host User Group Architecture Virtualization KernelVersion KernelCommandLine Environment"));
         }
 
-        Add(new(ExitStatusFault, UnitSection.SplitWords), "SuccessExitStatus RestartPreventExitStatus RestartForceExitStatus");
+        Add(new(ExitStatusFault), "SuccessExitStatus RestartPreventExitStatus RestartForceExitStatus");
         Add(new(ActionStatusFault), "SuccessActionExitStatus FailureActionExitStatus");
 
         Add(new(Resolving('\'', _ => null)), "Description SyslogIdentifier UtmpIdentifier What Options Type ExtraOptions");
         Add(new(Resolving(null, UserFault, FaultEffect.Refused)), "User Group SocketUser SocketGroup");
-        Add(new(Resolving(null, UserFault, FaultEffect.Refused), UnitSection.SplitWords), "SupplementaryGroups");
+        Add(new(Resolving(null, UserFault, FaultEffect.Refused)), "SupplementaryGroups");
         Add(new(WorkingDirectoryFault), "WorkingDirectory");
         Add(new(Resolving('\'', value => PathFault(value, FaultEffect.Refused), FaultEffect.Refused)), "RootDirectory RootImage");
         Add(new(Resolving('\'', PidFileFault)), "PIDFile");
         Add(new(Resolving('\'', value => PathFault(value with { Text = value.Text.StartsWith('-') ? value.Text[1..] : value.Text }))), "EnvironmentFile");
         Add(new(Resolving('\'', value => PathFault(value))), "TTYPath ListenFIFO ListenSpecial ListenMessageQueue NetworkNamespacePath");
-        Add(new(Resolving('\'', value => PathFault(value)), UnitSection.SplitWords), "Symlinks");
+        Add(new(Resolving('\'', value => PathFault(value))), "Symlinks");
         Add(new(Resolving(null, value => PathFault(value))), "PathExists PathExistsGlob PathChanged PathModified DirectoryNotEmpty");
-        Add(new(AccessPathFault, UnitSection.SplitWords), """
+        Add(new(AccessPathFault), """
             ReadWritePaths ReadOnlyPaths InaccessiblePaths ExecPaths NoExecPaths ReadWriteDirectories ReadOnlyDirectories InaccessibleDirectories
             """);
-        Add(new(Resolving('"', DirectoryFault), UnitSection.SplitWords), "RuntimeDirectory StateDirectory CacheDirectory LogsDirectory ConfigurationDirectory");
-        Add(new(VariableNameFault, UnitSection.SplitWords), "PassEnvironment UnsetEnvironment");
+        Add(new(Resolving('"', DirectoryFault)), "RuntimeDirectory StateDirectory CacheDirectory LogsDirectory ConfigurationDirectory");
+        Add(new(VariableNameFault), "PassEnvironment UnsetEnvironment");
         Add(new(InputFault), "StandardInput");
         Add(new(OutputFault), "StandardOutput StandardError");
         Add(new(Resolving('\'', DescriptorNameFault)), "FileDescriptorName");
@@ -222,7 +221,7 @@ internal sealed class SettingRules(SpecifierContext specifiers)
         Add(new(Resolving(null, value => UnitName.HasType(value.Text) ? null : new($"Unit type not valid, ignoring: {value.Text}"))), "Unit");
         Add(new(Resolving(null, value => TypeFault(value, "service")
             ?? (UnitName.IsTemplate(value.Text) ? new($"Failed to load unit {value.Text}, ignoring: Unit name {value.Text} is missing the instance name.") : null))), "Service");
-        Add(new(Resolving('\'', value => TypeFault(value, "socket")), UnitSection.SplitWords), "Sockets");
+        Add(new(Resolving('\'', value => TypeFault(value, "socket"))), "Sockets");
         Add(new(Resolving(null, SliceFault)), "Slice");
         Add(new(Resolving('\'', value => IsSpan(value.Text) ? null : new($"Failed to parse timer value, ignoring: {value.Text}"))), "OnActiveSec OnBootSec OnStartupSec OnUnitActiveSec OnUnitInactiveSec");
         Add(new(Resolving('\'', CalendarFault)), "OnCalendar");

@@ -10,6 +10,9 @@ public sealed record UnitProblem(int Line, int Column, string What)
     /// <summary>The unit runs all the same, so the file passes a verification.</summary>
     public bool IsAdvice { get; init; }
 
+    /// <summary>Advice about a line that may be meant as it is, so even a strict verification accepts it.</summary>
+    public bool IsNote { get; init; }
+
     /// <summary>systemd does not know the setting or its section.</summary>
     public bool IsUnknown { get; init; }
 

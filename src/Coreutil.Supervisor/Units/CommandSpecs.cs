@@ -235,7 +235,9 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
                 remark?.Invoke(warning);
             }
 
-            return EnvironmentText.ParseFile(file.Text, (line, what) => remark?.Invoke($"{path}:{line}: {what}"));
+            return EnvironmentText.ParseFile(file.Text, Tell, note: Tell);
+
+            void Tell(int line, string what) => remark?.Invoke($"{path}:{line}: {what}");
         });
 
     private static TextFile Read(string path)

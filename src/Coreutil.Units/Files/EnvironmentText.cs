@@ -16,14 +16,17 @@ public static class EnvironmentText
     /// <param name="text">The file.</param>
     /// <param name="remark">Gets each line that is ignored or misleading, with a reason that shows no secret value.</param>
     /// <param name="remarksOnBackslash">The values may be passwords, in which an unquoted backslash is hardly meant to vanish.</param>
+    /// <param name="note">Gets each line whose value counts as it is written, although its author may expect something else.</param>
     public static IEnumerable<KeyValuePair<string, string>> ParseFile(
-        string text, Action<int, string>? remark = null, bool remarksOnBackslash = false)
+        string text, Action<int, string>? remark = null, bool remarksOnBackslash = false, Action<int, string>? note = null)
     {
         var reader = new EnvironmentFileReader(text, remark, remarksOnBackslash);
+        var notes = note is null ? null : new VariableNotes(note);
         while (reader.TryRead(out var assignment))
         {
             if (IsName(assignment.Key))
             {
+                notes?.Check(reader.Line, assignment.Key, reader.WrittenValue);
                 yield return assignment;
             }
             else if (assignment.Key.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [var command, var name] && IsName(name)
@@ -78,14 +81,20 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
 
     // Where the present assignment or comment begins.
     private int _start;
-    private int _line = 1;
+    private int _valueStart;
+
+    /// <summary>The line in which the present assignment begins.</summary>
+    public int Line { get; private set; } = 1;
+
+    /// <summary>The value of the present assignment, with its quotes and backslashes.</summary>
+    public ReadOnlySpan<char> WrittenValue => text.AsSpan(_valueStart, _position - _valueStart).Trim();
 
     /// <summary>Reports a problem of the present assignment or comment.</summary>
     public void Remark(string what)
     {
         if (++_remarks <= MostRemarks)
         {
-            remark?.Invoke(_line, what);
+            remark?.Invoke(Line, what);
         }
     }
 
@@ -94,7 +103,7 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
     {
         if (_remarks > MostRemarks)
         {
-            remark?.Invoke(_line, $"and {_remarks - MostRemarks} more problems up to this line");
+            remark?.Invoke(Line, $"and {_remarks - MostRemarks} more problems up to this line");
         }
     }
 
@@ -118,6 +127,7 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
             _position += end + 1;
             if (text[_position - 1] == '=')
             {
+                _valueStart = _position;
                 assignment = new(name, ReadValue());
                 return true;
             }
@@ -129,7 +139,7 @@ internal sealed class EnvironmentFileReader(string text, Action<int, string>? re
 
     private void Begin()
     {
-        _line += text.AsSpan(_start, _position - _start).Count('\n');
+        Line += text.AsSpan(_start, _position - _start).Count('\n');
         _start = _position;
     }
 

@@ -9,60 +9,88 @@ namespace Coreutil.Units.Files;
 /// </summary>
 public static class KnownSettings
 {
-    private const string Exec = """
-        RootImageOptions MountImages RemoveIPC ExecSearchPath TTYRows TTYColumns
-        WorkingDirectory RootDirectory RootImage User Group SupplementaryGroups DynamicUser Nice OOMScoreAdjust IOSchedulingClass IOSchedulingPriority
-        CPUSchedulingPolicy CPUSchedulingPriority CPUSchedulingResetOnFork CPUAffinity NUMAPolicy NUMAMask UMask Environment EnvironmentFile PassEnvironment
-        UnsetEnvironment StandardInput StandardOutput StandardError StandardInputText StandardInputData LogLevelMax LogExtraFields LogRateLimitIntervalSec
-        LogRateLimitBurst LogNamespace SyslogIdentifier SyslogFacility SyslogLevel SyslogLevelPrefix TTYPath TTYReset TTYVHangup TTYVTDisallocate TimerSlackNSec
-        CapabilityBoundingSet AmbientCapabilities SecureBits SystemCallFilter SystemCallErrorNumber SystemCallArchitectures SystemCallLog MemoryDenyWriteExecute
-        RestrictNamespaces RestrictRealtime RestrictSUIDSGID RestrictAddressFamilies RestrictFileSystems LockPersonality LimitCPU LimitFSIZE LimitDATA LimitSTACK LimitCORE LimitRSS
-        LimitNOFILE LimitAS LimitNPROC LimitMEMLOCK LimitLOCKS LimitSIGPENDING LimitMSGQUEUE LimitNICE LimitRTPRIO LimitRTTIME ReadWriteDirectories
-        ReadOnlyDirectories InaccessibleDirectories ReadWritePaths ReadOnlyPaths InaccessiblePaths ExecPaths NoExecPaths BindPaths BindReadOnlyPaths
-        TemporaryFileSystem PrivateTmp PrivateDevices PrivateNetwork PrivateUsers PrivateMounts PrivateIPC NetworkNamespacePath IPCNamespacePath MountFlags MountAPIVFS ProtectSystem
-        ProtectHome ProtectKernelTunables ProtectKernelModules ProtectKernelLogs ProtectClock ProtectControlGroups ProtectHostname ProtectProc ProcSubset
-        Personality RuntimeDirectory RuntimeDirectoryMode RuntimeDirectoryPreserve StateDirectory StateDirectoryMode CacheDirectory CacheDirectoryMode
-        LogsDirectory LogsDirectoryMode ConfigurationDirectory ConfigurationDirectoryMode SetCredential SetCredentialEncrypted LoadCredential
-        LoadCredentialEncrypted TimeoutCleanSec PAMName IgnoreSIGPIPE UtmpIdentifier UtmpMode SELinuxContext AppArmorProfile SmackProcessLabel NoNewPrivileges KeyringMode
-        ExtensionImages ExtensionDirectories RootHash RootHashSignature RootVerity CoredumpFilter
-        KillMode KillSignal RestartKillSignal SendSIGKILL SendSIGHUP FinalKillSignal WatchdogSignal
-        Slice Delegate CPUAccounting CPUWeight StartupCPUWeight CPUShares StartupCPUShares CPUQuota CPUQuotaPeriodSec AllowedCPUs StartupAllowedCPUs AllowedMemoryNodes StartupAllowedMemoryNodes
-        MemoryAccounting MemoryMin MemoryLow DefaultMemoryMin DefaultMemoryLow MemoryHigh MemoryMax MemorySwapMax MemoryLimit DeviceAllow DevicePolicy IOAccounting IOWeight
-        StartupIOWeight IODeviceWeight IOReadBandwidthMax IOWriteBandwidthMax IOReadIOPSMax IOWriteIOPSMax IODeviceLatencyTargetSec BlockIOAccounting
-        BlockIOWeight StartupBlockIOWeight BlockIODeviceWeight BlockIOReadBandwidth BlockIOWriteBandwidth TasksAccounting TasksMax DisableControllers IPAccounting
-        IPAddressAllow IPAddressDeny IPIngressFilterPath IPEgressFilterPath BPFProgram ManagedOOMSwap ManagedOOMMemoryPressure ManagedOOMMemoryPressureLimit
-        ManagedOOMPreference SocketBindAllow SocketBindDeny RestrictNetworkInterfaces
+    // A setting takes its whole line as one value, unless it stands in one of these groups.
+    private const string UnitLists = """
+        Documentation Requires Requisite Wants BindsTo BindTo Upholds Conflicts Before After OnFailure OnSuccess PropagatesReloadTo
+        PropagateReloadTo ReloadPropagatedFrom PropagateReloadFrom PropagatesStopTo StopPropagatedFrom PartOf JoinsNamespaceOf
+        RequiresOverridable RequisiteOverridable RequiresMountsFor
+        """;
+
+    private const string InstallLists = "Alias WantedBy RequiredBy Also";
+    private const string ServiceLists = "SuccessExitStatus RestartPreventExitStatus RestartForceExitStatus Sockets";
+    private const string SocketLists = "Symlinks ListenNetlink";
+    private const string ExecLists = """
+        RootImageOptions MountImages SupplementaryGroups CPUAffinity NUMAMask PassEnvironment UnsetEnvironment LogExtraFields
+        CapabilityBoundingSet AmbientCapabilities SecureBits SystemCallFilter SystemCallArchitectures SystemCallLog RestrictNamespaces
+        RestrictAddressFamilies RestrictFileSystems ReadWriteDirectories ReadOnlyDirectories InaccessibleDirectories ReadWritePaths
+        ReadOnlyPaths InaccessiblePaths ExecPaths NoExecPaths BindPaths BindReadOnlyPaths TemporaryFileSystem RuntimeDirectory
+        StateDirectory CacheDirectory LogsDirectory ConfigurationDirectory ExtensionImages ExtensionDirectories CoredumpFilter Delegate
+        AllowedCPUs StartupAllowedCPUs AllowedMemoryNodes StartupAllowedMemoryNodes DeviceAllow IODeviceWeight IOReadBandwidthMax
+        IOWriteBandwidthMax IOReadIOPSMax IOWriteIOPSMax IODeviceLatencyTargetSec BlockIODeviceWeight BlockIOReadBandwidth
+        BlockIOWriteBandwidth DisableControllers IPAddressAllow IPAddressDeny RestrictNetworkInterfaces
+        """;
+
+    private const string LaterLists = """
+        BPFDelegateCommands BPFDelegateMaps BPFDelegatePrograms BPFDelegateAttachments DelegateNamespaces NFTSet WantsMountsFor UpheldBy
+        RefreshOnReload OOMRules
+        """;
+
+    private const string ServiceCommands = "ExecCondition ExecStartPre ExecStart ExecStartPost ExecReload ExecStop ExecStopPost";
+    private const string SocketCommands = "ExecStartPre ExecStartPost ExecStopPre ExecStopPost";
+    private const string LaterCommands = "ExecReloadPost";
+    private const string ExecWithEscapes = "StandardInputText SetCredential";
+    private const string LaterWithEscapes = "LogFilterPatterns";
+
+    private const string Exec = $"""
+        {ExecLists} {ExecWithEscapes}
+        RemoveIPC ExecSearchPath TTYRows TTYColumns WorkingDirectory RootDirectory RootImage User Group DynamicUser Nice OOMScoreAdjust
+        IOSchedulingClass IOSchedulingPriority CPUSchedulingPolicy CPUSchedulingPriority CPUSchedulingResetOnFork NUMAPolicy UMask
+        Environment EnvironmentFile StandardInput StandardOutput StandardError StandardInputData LogLevelMax LogRateLimitIntervalSec
+        LogRateLimitBurst LogNamespace SyslogIdentifier SyslogFacility SyslogLevel SyslogLevelPrefix TTYPath TTYReset TTYVHangup
+        TTYVTDisallocate TimerSlackNSec SystemCallErrorNumber MemoryDenyWriteExecute RestrictRealtime RestrictSUIDSGID LockPersonality
+        LimitCPU LimitFSIZE LimitDATA LimitSTACK LimitCORE LimitRSS LimitNOFILE LimitAS LimitNPROC LimitMEMLOCK LimitLOCKS
+        LimitSIGPENDING LimitMSGQUEUE LimitNICE LimitRTPRIO LimitRTTIME PrivateTmp PrivateDevices PrivateNetwork PrivateUsers
+        PrivateMounts PrivateIPC NetworkNamespacePath IPCNamespacePath MountFlags MountAPIVFS ProtectSystem ProtectHome
+        ProtectKernelTunables ProtectKernelModules ProtectKernelLogs ProtectClock ProtectControlGroups ProtectHostname ProtectProc
+        ProcSubset Personality RuntimeDirectoryMode RuntimeDirectoryPreserve StateDirectoryMode CacheDirectoryMode LogsDirectoryMode
+        ConfigurationDirectoryMode SetCredentialEncrypted LoadCredential LoadCredentialEncrypted TimeoutCleanSec PAMName IgnoreSIGPIPE
+        UtmpIdentifier UtmpMode SELinuxContext AppArmorProfile SmackProcessLabel NoNewPrivileges KeyringMode RootHash RootHashSignature
+        RootVerity KillMode KillSignal RestartKillSignal SendSIGKILL SendSIGHUP FinalKillSignal WatchdogSignal Slice CPUAccounting
+        CPUWeight StartupCPUWeight CPUShares StartupCPUShares CPUQuota CPUQuotaPeriodSec MemoryAccounting MemoryMin MemoryLow
+        DefaultMemoryMin DefaultMemoryLow MemoryHigh MemoryMax MemorySwapMax MemoryLimit DevicePolicy IOAccounting IOWeight
+        StartupIOWeight BlockIOAccounting BlockIOWeight StartupBlockIOWeight TasksAccounting TasksMax IPAccounting IPIngressFilterPath
+        IPEgressFilterPath BPFProgram ManagedOOMSwap ManagedOOMMemoryPressure ManagedOOMMemoryPressureLimit ManagedOOMPreference
+        SocketBindAllow SocketBindDeny
         """;
 
     private static readonly FrozenDictionary<string, FrozenSet<string>> _sections = new Dictionary<string, FrozenSet<string>>
     {
         ["Unit"] = Words("""
-            Description Documentation SourcePath Requires Requisite Wants BindsTo BindTo Upholds Conflicts Before After OnFailure OnSuccess PropagatesReloadTo
-            PropagateReloadTo ReloadPropagatedFrom PropagateReloadFrom PropagatesStopTo StopPropagatedFrom PartOf JoinsNamespaceOf RequiresOverridable
-            RequisiteOverridable RequiresMountsFor StopWhenUnneeded RefuseManualStart RefuseManualStop AllowIsolate DefaultDependencies OnFailureJobMode
-            OnSuccessJobMode OnFailureIsolate IgnoreOnIsolate IgnoreOnSnapshot JobTimeoutSec JobRunningTimeoutSec JobTimeoutAction JobTimeoutRebootArgument
-            StartLimitIntervalSec StartLimitInterval StartLimitBurst StartLimitAction FailureAction SuccessAction FailureActionExitStatus
-            SuccessActionExitStatus RebootArgument CollectMode
-            """, Conditions()),
-        ["Install"] = Words("Alias WantedBy RequiredBy Also DefaultInstance"),
+            Description SourcePath StopWhenUnneeded RefuseManualStart RefuseManualStop AllowIsolate DefaultDependencies OnFailureJobMode
+            OnSuccessJobMode OnFailureIsolate IgnoreOnIsolate IgnoreOnSnapshot JobTimeoutSec JobRunningTimeoutSec JobTimeoutAction
+            JobTimeoutRebootArgument StartLimitIntervalSec StartLimitInterval StartLimitBurst StartLimitAction FailureAction
+            SuccessAction FailureActionExitStatus SuccessActionExitStatus RebootArgument CollectMode
+            """, UnitLists, Conditions()),
+        ["Install"] = Words("DefaultInstance", InstallLists),
         ["Service"] = Words("""
-            Type ExitType RemainAfterExit GuessMainPID PIDFile BusName ExecCondition ExecStartPre ExecStart ExecStartPost ExecReload ExecStop ExecStopPost
-            RestartSec TimeoutStartSec TimeoutStopSec TimeoutAbortSec TimeoutSec TimeoutStartFailureMode TimeoutStopFailureMode RuntimeMaxSec
-            RuntimeRandomizedExtraSec WatchdogSec Restart SuccessExitStatus RestartPreventExitStatus RestartForceExitStatus RootDirectoryStartOnly
-            NonBlocking NotifyAccess Sockets FileDescriptorStoreMax USBFunctionDescriptors USBFunctionStrings OOMPolicy PermissionsStartOnly
-            StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument BusPolicy SysVStartPriority ReloadSignal
-            """, Exec),
+            Type ExitType RemainAfterExit GuessMainPID PIDFile BusName RestartSec TimeoutStartSec TimeoutStopSec TimeoutAbortSec
+            TimeoutSec TimeoutStartFailureMode TimeoutStopFailureMode RuntimeMaxSec RuntimeRandomizedExtraSec WatchdogSec Restart
+            RootDirectoryStartOnly NonBlocking NotifyAccess FileDescriptorStoreMax USBFunctionDescriptors USBFunctionStrings OOMPolicy
+            PermissionsStartOnly StartLimitInterval StartLimitBurst StartLimitAction FailureAction RebootArgument BusPolicy
+            SysVStartPriority ReloadSignal
+            """, ServiceCommands, ServiceLists, Exec),
         ["Socket"] = Words("""
-            ListenStream ListenDatagram ListenSequentialPacket ListenFIFO ListenNetlink ListenSpecial ListenMessageQueue ListenUSBFunction SocketProtocol BindIPv6Only
-            Backlog BindToDevice SocketUser SocketGroup SocketMode DirectoryMode Accept FlushPending Writable MaxConnections MaxConnectionsPerSource KeepAlive
-            KeepAliveTimeSec KeepAliveIntervalSec KeepAliveProbes NoDelay Priority DeferAcceptSec ReceiveBuffer SendBuffer IPTOS IPTTL Mark ReusePort
-            SmackLabel SmackLabelIPIn SmackLabelIPOut SELinuxContextFromNet PipeSize MessageQueueMaxMessages MessageQueueMessageSize FreeBind Transparent
-            Broadcast PassCredentials PassSecurity PassPacketInfo Timestamping TCPCongestion ExecStartPre ExecStartPost ExecStopPre ExecStopPost TimeoutSec
-            Service RemoveOnStop Symlinks FileDescriptorName TriggerLimitIntervalSec TriggerLimitBurst
-            """, Exec),
+            ListenStream ListenDatagram ListenSequentialPacket ListenFIFO ListenSpecial ListenMessageQueue ListenUSBFunction
+            SocketProtocol BindIPv6Only Backlog BindToDevice SocketUser SocketGroup SocketMode DirectoryMode Accept FlushPending
+            Writable MaxConnections MaxConnectionsPerSource KeepAlive KeepAliveTimeSec KeepAliveIntervalSec KeepAliveProbes NoDelay
+            Priority DeferAcceptSec ReceiveBuffer SendBuffer IPTOS IPTTL Mark ReusePort SmackLabel SmackLabelIPIn SmackLabelIPOut
+            SELinuxContextFromNet PipeSize MessageQueueMaxMessages MessageQueueMessageSize FreeBind Transparent Broadcast
+            PassCredentials PassSecurity PassPacketInfo Timestamping TCPCongestion TimeoutSec Service RemoveOnStop FileDescriptorName
+            TriggerLimitIntervalSec TriggerLimitBurst
+            """, SocketCommands, SocketLists, Exec),
         ["Timer"] = Words("""
-            OnActiveSec OnBootSec OnStartupSec OnUnitActiveSec OnUnitInactiveSec OnCalendar AccuracySec RandomizedDelaySec FixedRandomDelay OnClockChange
-            OnTimezoneChange Unit Persistent WakeSystem RemainAfterElapse
+            OnActiveSec OnBootSec OnStartupSec OnUnitActiveSec OnUnitInactiveSec OnCalendar AccuracySec RandomizedDelaySec
+            FixedRandomDelay OnClockChange OnTimezoneChange Unit Persistent WakeSystem RemainAfterElapse
             """),
         ["Path"] = Words("PathExists PathExistsGlob PathChanged PathModified DirectoryNotEmpty Unit MakeDirectory DirectoryMode TriggerLimitIntervalSec TriggerLimitBurst"),
         ["Mount"] = Words("What Where Type Options SloppyOptions LazyUnmount ReadWriteOnly ForceUnmount DirectoryMode TimeoutSec", Exec),
@@ -73,23 +101,24 @@ public static class KnownSettings
 
     /// <summary>Settings of systemd 253 to 262, and new values of older settings.</summary>
     private static readonly FrozenSet<string> _later = Words("""
-        RootImagePolicy RootEphemeral ExtensionImagePolicy MountImagePolicy SetLoginEnvironment LogFilterPatterns PrivateBPF BPFDelegateCommands BPFDelegateMaps
-        BPFDelegatePrograms BPFDelegateAttachments DelegateNamespaces PrivatePIDs BindLogSockets StateDirectoryAccounting StateDirectoryQuota
-        CacheDirectoryAccounting CacheDirectoryQuota LogsDirectoryAccounting LogsDirectoryQuota ImportCredential MemoryKSM DefaultStartupMemoryLow StartupMemoryLow
-        StartupMemoryHigh StartupMemoryMax StartupMemorySwapMax MemoryZSwapMax StartupMemoryZSwapMax MemoryZSwapWriteback DelegateSubgroup
-        ManagedOOMMemoryPressureDurationSec MemoryPressureThresholdSec MemoryPressureWatch NFTSet CoredumpReceive WantsMountsFor SurviveFinalKillSignal
+        RootImagePolicy RootEphemeral ExtensionImagePolicy MountImagePolicy SetLoginEnvironment PrivateBPF PrivatePIDs BindLogSockets
+        StateDirectoryAccounting StateDirectoryQuota CacheDirectoryAccounting CacheDirectoryQuota LogsDirectoryAccounting
+        LogsDirectoryQuota ImportCredential MemoryKSM DefaultStartupMemoryLow StartupMemoryLow StartupMemoryHigh StartupMemoryMax
+        StartupMemorySwapMax MemoryZSwapMax StartupMemoryZSwapMax MemoryZSwapWriteback DelegateSubgroup
+        ManagedOOMMemoryPressureDurationSec MemoryPressureThresholdSec MemoryPressureWatch CoredumpReceive SurviveFinalKillSignal
         ConditionVersion AssertVersion ConditionKernelModuleLoaded AssertKernelModuleLoaded RestartSteps RestartMaxDelaySec RestartMode
         FileDescriptorStorePreserve OpenFile PassPIDFD AcceptFileDescriptors PassFileDescriptorsToExec PollLimitIntervalSec
-        PollLimitBurst DeferTrigger
-        DeferTriggerMaxSec RandomizedOffsetSec DeferReactivation ConcurrencySoftMax ConcurrencyHardMax
-        UpheldBy ConditionPathIsSocket AssertPathIsSocket ConditionFraction AssertFraction ConditionMachineTag AssertMachineTag
-        ExecReloadPost RestartRandomizedDelaySec LUOSession RefreshOnReload RootMStack UserNamespacePath MemoryTHP CPUSetPartition OOMRules
-        CPUPressureThresholdSec CPUPressureWatch IOPressureThresholdSec IOPressureWatch BindNetworkInterface XAttrEntryPoint XAttrListen
-        XAttrAccept ActivatingConcurrencyMax
-        CPUSchedulingPolicy=ext
-        PrivateTmp=disconnected PrivateUsers=self PrivateUsers=identity PrivateUsers=full PrivateUsers=managed ProtectHostname=private
-        ProtectControlGroups=private ProtectControlGroups=strict
-        """, LaterActions());
+        PollLimitBurst DeferTrigger DeferTriggerMaxSec RandomizedOffsetSec DeferReactivation ConcurrencySoftMax ConcurrencyHardMax
+        ConditionPathIsSocket AssertPathIsSocket ConditionFraction AssertFraction ConditionMachineTag AssertMachineTag
+        RestartRandomizedDelaySec LUOSession RootMStack UserNamespacePath MemoryTHP CPUSetPartition CPUPressureThresholdSec
+        CPUPressureWatch IOPressureThresholdSec IOPressureWatch BindNetworkInterface XAttrEntryPoint XAttrListen XAttrAccept
+        ActivatingConcurrencyMax CPUSchedulingPolicy=ext PrivateTmp=disconnected PrivateUsers=self PrivateUsers=identity
+        PrivateUsers=full PrivateUsers=managed ProtectHostname=private ProtectControlGroups=private ProtectControlGroups=strict
+        """, LaterCommands, LaterLists, LaterWithEscapes, LaterActions());
+
+    private static readonly FrozenSet<string> _lists = Words(UnitLists, InstallLists, ServiceLists, SocketLists, ExecLists, LaterLists);
+    private static readonly FrozenSet<string> _commands = Words(ServiceCommands, SocketCommands, LaterCommands);
+    private static readonly FrozenSet<string> _withEscapes = Words(ExecWithEscapes, LaterWithEscapes);
 
     /// <summary>
     /// Settings that systemd 262 ignores, with their successors. CPUAccounting= is missing, because that accounting is always on.
@@ -111,6 +140,15 @@ public static class KnownSettings
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
     public static bool HasSection(string section) => _sections.ContainsKey(section);
+
+    /// <summary>True if blanks divide the setting's line into several values.</summary>
+    public static bool IsList(string name) => _lists.Contains(name);
+
+    /// <summary>True if the setting's line is a command, as <see cref="ExecLine"/> reads it.</summary>
+    public static bool IsCommand(string name) => _commands.Contains(name);
+
+    /// <summary>True if the setting takes its whole line, in which a backslash begins an escape of C.</summary>
+    public static bool HasEscapes(string name) => _withEscapes.Contains(name);
 
     /// <summary>Returns the problem with the name in systemd's words, or null.</summary>
     public static string? Problem(UnitOption option)

@@ -68,7 +68,7 @@ public sealed class ContainerFilesTests : IDisposable
     {
         string told = _fleet.Type($"secret set shop.env {_fleet.Write("shop.env", $"NAME=shop\n{line}\n")}");
 
-        Assert.Equal(isNoted, told.Contains("line 2 of shop.env names another variable", StringComparison.Ordinal));
+        Assert.Equal(isNoted, told.Contains("line 2 of shop.env the value names another variable", StringComparison.Ordinal));
     }
 
     [Theory]

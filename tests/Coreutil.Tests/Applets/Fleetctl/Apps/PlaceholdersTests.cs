@@ -18,6 +18,7 @@ public sealed class PlaceholdersTests
     [InlineData("WorkingDirectory=@V@", "/a b%h", "WorkingDirectory=/a b%%h")]
     [InlineData("ExecStart=-:/bin/a @V@", "$A", @"ExecStart=-:/bin/a \x24A")]
     [InlineData("Nice=1\n[Container]\nUser=@V@", "a$b", "Nice=1\n\n[Container]\nUser=a$$b")]
+    [InlineData("StandardInputText=@V@", @"a\n b", @"StandardInputText=a\\n b")]
     public void A_value_is_written_in_the_syntax_of_its_setting(string line, string value, string expected) =>
         Assert.Equal($"[Service]\n{expected}\n", Fill(line, value).Serialise());
 
@@ -29,6 +30,15 @@ public sealed class PlaceholdersTests
     [InlineData("StateDirectory=@V@", "a b", "one value")]
     [InlineData("[X-Fleet]\nCredential=@V@", "a%i", "has %i")]
     [InlineData("StateDirectory=@V@", "a\\", "one value")]
+    [InlineData("User=@V@", " ", "would reset User=")]
+    [InlineData("BindPaths=@V@", "/a /b", "one value")]
+    [InlineData("[Install]\nWantedBy=@V@", "a b", "one value")]
+    [InlineData("[X-Fleet]\nRoute=@V@", "a.test b.test", "one value")]
+    [InlineData("[X-Fleet]\nConflicts=@V@", "a b", "one value")]
+    [InlineData("[X-Fleet]\nFetch=@V@", "./a dir=b", "one value")]
+    [InlineData("[X-Fleet]\nMachineMetadata=\"a=@V@\"", "b\" \"c=d", "one value")]
+    [InlineData("[Container]\nHealthCmd=@V@", "\"a b\"", "one value")]
+    [InlineData("[Container]\nHealthCmd=\"@V@\"", "a\" b", "one value")]
     public void A_value_that_cannot_stay_one_value_is_refused(string line, string value, string reason) =>
         Assert.Contains(reason, Assert.Throws<FleetApiException>(() => Fill(line, value)).Message, StringComparison.Ordinal);
 
@@ -71,9 +81,32 @@ public sealed class PlaceholdersTests
     [Theory]
     [InlineData("A=1\nB=\"$OTHER ${A}\"", 2)]
     [InlineData("A=1\n\nB=$A", 3)]
-    [InlineData("A=1\nB='$A'\nC=\\$A\n#D=$A\nE=pa$word", null)]
-    public void Only_a_reference_that_Compose_would_fill_is_found(string text, int? line) =>
-        Assert.Equal(line, VariableReferences.FindLine(System.Text.Encoding.UTF8.GetBytes(text)));
+    [InlineData("B=www.${OF_ANOTHER_FILE}", 1)]
+    [InlineData("A=1\nB=“x”", 2)]
+    [InlineData("A=1\nB='$A'\nC=\"\\$A\"\n#D=$A\nE=pa$word", null)]
+    public void A_value_that_seems_to_ask_for_more_gets_a_note(string text, int? line)
+    {
+        string path = Path.GetTempFileName();
+        File.WriteAllText(path, text);
+
+        var notes = new Placeholders(null, [path], []).Warnings;
+
+        File.Delete(path);
+        Assert.Equal(line is null ? [] : [$"{path}:{line}"], notes.Select(note => note.Split(": ")[0]));
+    }
+
+    [Theory]
+    [InlineData("X-Fleet", "BackupCalendar=@V@", "03:00 UTC")]
+    [InlineData("X-Fleet", "RouteHeader=Cache-Control: @V@", "public, max-age=60")]
+    [InlineData("X-Fleet", "RouteHeader=Link: @V@", "</a>; rel=\"next\" title='a b'")]
+    [InlineData("X-Fleet", "MachineMetadata=place=@V@", "New York")]
+    [InlineData("Container", "HealthCmd=@V@", "curl -f \"http://localhost/\"")]
+    [InlineData("Build", "File=@V@", "my app/Dockerfile")]
+    [InlineData("Service", "StandardOutput=file:@V@", "/var/log/my app")]
+    [InlineData("Mount", "Where=@V@", "/mnt/my disk")]
+    public void A_setting_that_takes_its_whole_line_takes_blanks(string section, string line, string value) => Assert.Equal(
+        line.Split('=', 2)[1].Replace("@V@", value, StringComparison.Ordinal),
+        Assert.Single(Fill($"[{section}]\n{line}", value).Options).Value);
 
     private static UnitFile Fill(string line, string value) =>
         new Placeholders("shop", [], [$"V={value}"]).Fill("web.service", $"[Service]\n{line}\n").File;

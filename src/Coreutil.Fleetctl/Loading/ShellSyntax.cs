@@ -1,0 +1,71 @@
+using System.Text.RegularExpressions;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Units.Files;
+
+namespace Coreutil.Fleetctl.Loading;
+
+/// <summary>Finds the words of a command that only a shell understands. The program gets them as arguments (systemd.service(5)).</summary>
+internal static partial class ShellSyntax
+{
+    /// <summary>Returns a note about the first such word of a setting, or null. Text in quotes is meant as it is.</summary>
+    public static string? FindNote(UnitOption option)
+    {
+        bool isCommand = KnownSettings.HasSection(option.Section) && KnownSettings.IsCommand(option.Name);
+        if (!isCommand && option is not { Section: ContainerSection.Stored, Name: "Exec" })
+        {
+            return null;
+        }
+
+        // From systemd 258 on, the prefix | gives the line to a shell.
+        if (ShellPrefix().IsMatch(option.Value) || UnitWords.Split(option.Value) is not { } words)
+        {
+            return null;
+        }
+
+        foreach (var (index, word) in words.Index())
+        {
+            string bare = UnquotedStart().Match(option.Value, word.Start).Value;
+            if (Describe(bare, isLast: index == words.Length - 1) is { } note)
+            {
+                return $"{option.Name}= passes {word.Text} to the program as it is, because {note}";
+            }
+        }
+
+        return null;
+    }
+
+    /// <param name="bare">A word as it is written, up to its first quote or backslash.</param>
+    private static string? Describe(string bare, bool isLast)
+    {
+        if (bare.StartsWith('#'))
+        {
+            return "a comment needs its own line: move it there, or put the word in quotes";
+        }
+
+        if (bare.AsSpan().ContainsAny("“‘„"))
+        {
+            return "curly quotes join no words: write straight ones";
+        }
+
+        // A semicolon alone is systemd's own, and divides two commands.
+        bool endsCommand = !isLast && bare is [_, .., ';'];
+        return endsCommand || OfShell().IsMatch(bare) ? "no shell reads the line: use /bin/sh -c '...', or put the word in quotes" : null;
+    }
+
+    [GeneratedRegex(@"\A[-@:+!]*\|")]
+    private static partial Regex ShellPrefix();
+
+    [GeneratedRegex(@"\G[^ \t""'\\]*")]
+    private static partial Regex UnquotedStart();
+
+    /// <summary>A word such as <c>&lt;image&gt;</c> is a placeholder, and no redirection.</summary>
+    [GeneratedRegex(
+        """
+        \A[0-9&]?>  |  \A[0-9]?<[^>]*\z    # redirections
+        | \A[|&]  |  &&  |  &\z            # pipes, lists and the background
+        | \$\(  |  `                       # the output of a command
+        | \A~/  |  \A/.*\*                 # the home directory, and patterns of files
+        """,
+        RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex OfShell();
+}
