@@ -157,6 +157,8 @@ public sealed class ConfdProcessor : IDisposable
         var resources = _catalog.Load();
         while (true)
         {
+            // The first batch of a resource waits for its backend.
+            batch.UndoInterruptedTrials(resources);
             status.Retain(resources);
             status.SaveMetrics();
             using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -340,6 +340,40 @@ public sealed class ConfdTests : IDisposable
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead, File.GetUnixFileMode(_directory["nginx.conf"]));
     }
 
+    // Such a check sees only the installed files, so upstream confd refuses every file after one that has no servers.
+    [Fact]
+    public async Task A_plain_nginx_t_lets_a_good_file_replace_a_bad_one_also_after_a_crash()
+    {
+        const string Nginx = "/usr/sbin/nginx";
+        Assert.SkipUnless(File.Exists(Nginx), "nginx is not installed here");
+        Directory.CreateDirectory(_directory["sites"]);
+        string main = $"pid {_directory["pid"]}; events {{}} http {{ access_log off; include {_directory["sites"]}/*; }}";
+        File.WriteAllText(_directory["nginx.conf"], main);
+        string check = $"{Nginx} -t -q -e stderr -c {_directory["nginx.conf"]}";
+
+        Assert.Equal(1, await RenderAsync("", check));
+        Assert.Equal(1, await RenderAsync("servre 127.0.0.1:1;", check));
+        Assert.Equal(("upstream app {  }", ""), (Read("sites/app"), Read("reloads")));
+
+        Assert.NotEqual(0, await RenderAsync("server 127.0.0.1:1;", $"{check} && kill -9 $PPID"));
+        Assert.Equal(1, await RenderAsync("{{getv \"/none\"}}", check));
+        Assert.Equal(("upstream app {  }", ""), (Read("sites/app"), Read("reloads")));
+
+        Assert.Equal(0, await RenderAsync("server 127.0.0.1:2;", check));
+        Assert.Equal(("upstream app { server 127.0.0.1:2; }", "r\n"), (Read("sites/app"), Read("reloads")));
+        Assert.Single(Directory.GetFileSystemEntries(_directory["sites"]));
+
+        async Task<int> RenderAsync(string servers, string command)
+        {
+            File.WriteAllText(_directory["confd/templates/app.tmpl"], $"upstream app {{ {servers} }}");
+            File.WriteAllText(
+                _directory["confd/conf.d/app.toml"],
+                $"[template]\nsrc = 'app.tmpl'\ndest = '{_directory["sites/app"]}'\ncheck_cmd = '{command}'\n"
+                + $"reload_cmd = '{check} && echo r >> {_directory["reloads"]}'\n");
+            return (await ConfdAsync("-onetime", "-backend", "env")).ExitCode;
+        }
+    }
+
     // confd.md §3: upstream confd wrote the text in place but not the mode. It therefore found a difference at every pass.
     [Fact]
     public async Task A_bind_mounted_file_is_written_in_place_and_is_up_to_date_afterwards()

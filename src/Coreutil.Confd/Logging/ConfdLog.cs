@@ -142,4 +142,13 @@ public static partial class ConfdLog
 
     [LoggerMessage(51, LogLevel.Warning, "Resource {Path} is skipped, because an earlier one failed")]
     public static partial void ResourceSkipped(this ILogger log, string path);
+
+    [LoggerMessage(60, LogLevel.Information, "The check_cmd sees only installed files, so confd installs {Destinations} and checks again")]
+    public static partial void TryingInPlace(this ILogger log, string destinations);
+
+    [LoggerMessage(61, LogLevel.Information, "The check_cmd has failed ({Failure}): {Output}")]
+    public static partial void CheckFailedAtFirst(this ILogger log, string failure, string output);
+
+    [LoggerMessage(62, LogLevel.Warning, "The check of a new {Destination} was interrupted, so the earlier state is back")]
+    public static partial void TrialUndone(this ILogger log, string destination);
 }

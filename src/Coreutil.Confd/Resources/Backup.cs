@@ -7,7 +7,10 @@ namespace Coreutil.Confd.Resources;
 /// <summary>Keeps earlier versions of a file beside it. <c>name.1</c> is the latest, and the oldest one is deleted.</summary>
 internal static class Backup
 {
-    public static void Keep(string path, int count)
+    /// <param name="path">The file.</param>
+    /// <param name="count">The number of versions to keep.</param>
+    /// <param name="latest">Where the version to add is.</param>
+    public static void Keep(string path, int count, string latest)
     {
         try
         {
@@ -20,7 +23,7 @@ internal static class Backup
             }
 
             // Copy instead of move, because the file must exist until the new one replaces it.
-            File.Copy(path, NameOf(path, 1), overwrite: true);
+            File.Copy(latest, NameOf(path, 1), overwrite: true);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -21,10 +21,13 @@ internal sealed record BatchResult(ImmutableArray<ResourceFailure> Failures, boo
 /// <summary>
 /// Runs resources in the order of their paths. A failure does not stop the others. If several resources have the same reload_cmd, it runs once, after the last
 /// of them. A failed reload_cmd stays due, because its files are already replaced and would not trigger it again.
+/// Files that need a trial get it after the last resource, because they may pass only together. Their reload_cmd waits for that.
 /// </summary>
 internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log, StatusBoard status, TimeProvider time)
 {
     private readonly DueReloads _due = new(settings.RuntimeDirectory, Path.GetFullPath(settings.ConfigDirectory));
+
+    private readonly Turns _turns = new();
 
     /// <summary>The timestamp of each command's last success.</summary>
     private readonly ConcurrentDictionary<string, long> _lastReloads = new(StringComparer.Ordinal);
@@ -44,9 +47,28 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 
+    /// <summary>Takes back the files that were on trial when a confd ended, before any command can read them.</summary>
+    public void UndoInterruptedTrials(IEnumerable<ResourceFile> resources)
+    {
+        foreach (var resource in resources)
+        {
+            try
+            {
+                run.UndoInterruptedTrial(resource);
+            }
+            catch (Exception failure) when (failure is ConfdException or IOException or UnauthorizedAccessException)
+            {
+                // The run of the resource tries again, and reports the failure.
+            }
+        }
+    }
+
     public async Task<BatchResult> RunAsync(IReadOnlyList<ResourceFile> resources, CancellationToken cancel)
     {
         run.BeginPass();
+        UndoInterruptedTrials(resources);
+        var held = new List<Candidate>();
+        var waiting = new List<ResourceFile[]>();
         var failures = ImmutableArray.CreateBuilder<ResourceFailure>();
         var replaced = new List<ResourceFile>();
         var unsynced = new List<ResourceFile>();
@@ -67,11 +89,25 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
             }
 
             var sharing = resource.ReloadCommand.Length > 0 ? byCommand[resource.ReloadCommand] : [resource];
-            if (ReferenceEquals(resource, sharing[^1]))
+            if (!ReferenceEquals(resource, sharing[^1]))
             {
-                failures.AddRange(await FinishAsync([.. replaced.Where(done => done.ReloadCommand == resource.ReloadCommand)], [.. sharing], cancel));
-                replaced.RemoveAll(done => done.ReloadCommand == resource.ReloadCommand);
+                continue;
             }
+
+            if (held.Any(candidate => sharing.Contains(candidate.Resource)))
+            {
+                waiting.Add(sharing);
+            }
+            else
+            {
+                await FinishGroupAsync(sharing);
+            }
+        }
+
+        await TryHeldAsync();
+        foreach (var sharing in waiting)
+        {
+            await FinishGroupAsync(sharing);
         }
 
         failures.AddRange(SyncNames(unsynced));
@@ -80,7 +116,44 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
 
         async Task RunOneAsync(ResourceFile resource)
         {
-            var (outcome, failure) = await TryAsync(resource, cancel);
+            var (outcome, failure) = await TryAsync(resource, held.Add, cancel);
+            if (outcome != RunOutcome.Held)
+            {
+                Record(resource, outcome, failure);
+            }
+            else if (settings.FailsFast)
+            {
+                // The result decides whether the next resource runs.
+                await TryHeldAsync();
+            }
+        }
+
+        async Task TryHeldAsync()
+        {
+            var trials = new Trials(run, MakeDue, log);
+            foreach (var candidates in held.GroupBy(candidate => candidate.Check).Select(same => same.ToArray()))
+            {
+                ResourceFile[] tried = [.. candidates.Select(candidate => candidate.Resource)];
+                string?[] messages = await _turns.RunAsync(tried, isTrial: true, () => trials.RunAsync(candidates, cancel), cancel);
+                foreach (var (resource, message) in tried.Zip(messages))
+                {
+                    var failure = message is null ? null : Report(resource, run.HideSecrets(message), mayPass: false);
+                    Record(resource, failure is null ? RunOutcome.Replaced : RunOutcome.InSync, failure);
+                }
+            }
+
+            held.Clear();
+        }
+
+        async Task FinishGroupAsync(ResourceFile[] sharing)
+        {
+            var members = sharing.ToHashSet(ReferenceEqualityComparer.Instance);
+            failures.AddRange(await FinishAsync([.. replaced.Where(members.Contains)], [.. sharing], cancel));
+            replaced.RemoveAll(members.Contains);
+        }
+
+        void Record(ResourceFile resource, RunOutcome outcome, ResourceFailure? failure)
+        {
             status.Ran(resource, outcome, failure?.Message);
             if (failure is not null)
             {
@@ -133,7 +206,7 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
         }
         else if (isDue)
         {
-            string? failure = await TryReloadAsync(command, sharing.Max(resource => resource.ReloadTimeout), cancel);
+            string? failure = await _turns.RunAsync(sharing, isTrial: false, () => TryReloadAsync(sharing, cancel), cancel);
             status.Reloaded(command, failure);
             if (failure is null)
             {
@@ -156,11 +229,12 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
         return [];
     }
 
-    private async Task<(RunOutcome Outcome, ResourceFailure? Failure)> TryAsync(ResourceFile resource, CancellationToken cancel)
+    private async Task<(RunOutcome Outcome, ResourceFailure? Failure)> TryAsync(
+        ResourceFile resource, Action<Candidate> onHeld, CancellationToken cancel)
     {
         try
         {
-            return (await RunWithDueReloadAsync(resource, cancel), null);
+            return (await RunWithDueReloadAsync(resource, onHeld, cancel), null);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
@@ -170,11 +244,23 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            string message = Describe(failure, resource);
-            log.ResourceFailed(resource.Path);
-            log.Failed(message);
             bool mayPass = failure is ConfdException { MayPass: true } or TemplateException { InnerException: FunctionException { IsMissingKey: true } };
-            return (RunOutcome.InSync, new ResourceFailure(resource, message, mayPass));
+            return (RunOutcome.InSync, Report(resource, Describe(failure, resource), mayPass));
+        }
+    }
+
+    private ResourceFailure Report(ResourceFile resource, string message, bool mayPass)
+    {
+        log.ResourceFailed(resource.Path);
+        log.Failed(message);
+        return new ResourceFailure(resource, message, mayPass);
+    }
+
+    private void MakeDue(ResourceFile resource)
+    {
+        if (!settings.IsSyncOnly && resource.ReloadCommand.Length > 0)
+        {
+            _due.Add(resource.ReloadCommand);
         }
     }
 
@@ -182,14 +268,14 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
     /// Makes the reload due before the file is replaced, so that a crash between the two cannot lose it. If the file then stays as it
     /// was, the reload is taken back, unless it was due for another reason.
     /// </summary>
-    private async Task<RunOutcome> RunWithDueReloadAsync(ResourceFile resource, CancellationToken cancel)
+    private async Task<RunOutcome> RunWithDueReloadAsync(ResourceFile resource, Action<Candidate> onHeld, CancellationToken cancel)
     {
         string command = resource.ReloadCommand;
         bool isNewlyDue = false;
         bool hasChanged = false;
         try
         {
-            var outcome = await run.RunAsync(resource, OnReplacing, cancel);
+            var outcome = await run.RunAsync(resource, OnReplacing, onHeld, cancel);
             hasChanged = outcome == RunOutcome.Replaced;
             return outcome;
         }
@@ -209,19 +295,21 @@ internal sealed class Batch(ResourceRun run, ConfdSettings settings, ILogger log
 
         void OnReplacing()
         {
-            if (!settings.IsSyncOnly && command.Length > 0)
-            {
-                isNewlyDue = !_due.Contains(command);
-                _due.Add(command);
-            }
+            isNewlyDue = !_due.Contains(command);
+            MakeDue(resource);
         }
     }
 
-    private async Task<string?> TryReloadAsync(string command, TimeSpan? timeout, CancellationToken cancel)
+    private async Task<string?> TryReloadAsync(ImmutableArray<ResourceFile> sharing, CancellationToken cancel)
     {
         try
         {
-            return await run.ReloadAsync(command, timeout, cancel);
+            if (sharing.Select(ResourceRun.FileOf).FirstOrDefault(TrialFile.IsOpen) is { } untried)
+            {
+                return $"the reload_cmd must wait, because {untried} has not passed its check";
+            }
+
+            return await run.ReloadAsync(sharing[0].ReloadCommand, sharing.Max(resource => resource.ReloadTimeout), cancel);
         }
         catch (ConfdException failure)
         {

@@ -40,6 +40,14 @@ internal static partial class CommandTemplate
         }
     }
 
+    /// <summary>True if the command cannot see the rendered file. One with a misspelt field is meant to see it.</summary>
+    /// <exception cref="TemplateException">The command is no valid template.</exception>
+    public static bool IgnoresSource(string command, string? destination)
+    {
+        string filled = Fill("checkcmd", command, "one", destination);
+        return !LacksValue(filled) && filled == Fill("checkcmd", command, "another", destination);
+    }
+
     /// <summary>Returns <c>{{.src}}</c> and <c>{{.dest}}</c>, as far as the command has them.</summary>
     public static IEnumerable<string> PlaceholdersIn(string command) =>
         Placeholder().Matches(command).Select(found => "{{" + found.Groups[1].Value + "}}").Distinct();

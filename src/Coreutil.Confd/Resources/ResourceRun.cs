@@ -21,6 +21,9 @@ internal enum RunOutcome
     /// <summary>The file differs, but this run must not change it.</summary>
     Pending,
     Replaced,
+
+    /// <summary>The file waits for <see cref="Trials"/>.</summary>
+    Held,
 }
 
 /// <summary>
@@ -44,11 +47,13 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     /// </summary>
     /// <param name="configured">The resource as configured in its file.</param>
     /// <param name="onReplacing">Called just before the destination is replaced.</param>
+    /// <param name="onHeld">Receives the file if the outcome is <see cref="RunOutcome.Held"/>.</param>
     /// <param name="cancel">Cancels the work and running commands.</param>
-    public async Task<RunOutcome> RunAsync(ResourceFile configured, Action onReplacing, CancellationToken cancel)
+    public async Task<RunOutcome> RunAsync(ResourceFile configured, Action onReplacing, Action<Candidate> onHeld, CancellationToken cancel)
     {
         log.LoadingResource(configured.Path);
         var resource = configured.FollowsLinks ? configured with { Destination = TargetOf(configured.Destination) } : configured;
+        UndoInterruptedTrial(configured);
         var existing = FileOwner.IsFile(resource.Destination) ? File.GetUnixFileMode(resource.Destination) : FileModes.Default;
         var mode = resource.Mode.Length > 0 ? FileModes.Parse(resource.Mode) : existing;
         var owner = FileOwner.Resolve(
@@ -80,17 +85,39 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
             return isSame ? Unchanged(resource, isDryRun: true) : await TellPendingAsync(resource, content);
         }
 
-        bool isReplaced = !isSame && await ReplaceAsync(resource, staged, mode, owner, onReplacing, cancel);
+        if (!isSame && await CheckStagedAsync(resource, staged, cancel) is { } check)
+        {
+            onHeld(new()
+            {
+                Resource = configured,
+                Destination = resource.Destination,
+                Content = content,
+                Mode = mode,
+                Owner = owner,
+                Check = check,
+            });
+            return RunOutcome.Held;
+        }
+
+        bool isReplaced = !isSame && Replace(resource, staged, mode, owner, onReplacing);
         WarnOfUnsetProperties(resource, mode, owner);
         return isReplaced ? RunOutcome.Replaced : Unchanged(resource, isDryRun: false);
     }
 
     /// <summary>Returns the directory in which a run has renamed the file.</summary>
-    public static string DirectoryOf(ResourceFile resource)
+    public static string DirectoryOf(ResourceFile resource) => Path.GetDirectoryName(Path.GetFullPath(FileOf(resource)))!;
+
+    /// <summary>Returns the file that a run replaces.</summary>
+    public static string FileOf(ResourceFile resource) =>
+        resource.FollowsLinks && File.Exists(resource.Destination) ? TargetOf(Path.GetFullPath(resource.Destination)) : resource.Destination;
+
+    /// <summary>Takes back a file that was on trial when a confd ended.</summary>
+    public void UndoInterruptedTrial(ResourceFile resource)
     {
-        string destination = Path.GetFullPath(resource.Destination);
-        bool isLink = resource.FollowsLinks && File.Exists(destination);
-        return Path.GetDirectoryName(isLink ? TargetOf(destination) : destination)!;
+        if (!settings.IsDryRun && TrialFile.UndoInterrupted(FileOf(resource)))
+        {
+            log.TrialUndone(resource.Destination);
+        }
     }
 
     /// <inheritdoc cref="IBackend.HideSecrets"/>
@@ -98,7 +125,13 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
 
     /// <summary>Runs a reload command and returns its failure, or null.</summary>
     public Task<string?> ReloadAsync(string command, TimeSpan? timeout, CancellationToken cancel) =>
-        ExecuteAsync(command, timeout ?? settings.ReloadTimeout, cancel);
+        ExecuteAsync(command, timeout ?? settings.ReloadTimeout, isLastTry: true, cancel);
+
+    /// <summary>Runs a check command and returns its failure, or null. Only the output of the last try is logged as an error.</summary>
+    public async Task<string?> CheckAsync(ResourceFile resource, string command, bool isLastTry, CancellationToken cancel) =>
+        await ExecuteAsync(command, resource.CheckTimeout ?? settings.CheckTimeout, isLastTry, cancel) is { } failure
+            ? $"Config check failed: {failure}"
+            : null;
 
     private RunOutcome Unchanged(ResourceFile resource, bool isDryRun)
     {
@@ -222,7 +255,7 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         }
     }
 
-    private void WarnOfUnsetProperties(ResourceFile resource, UnixFileMode mode, FileOwner owner)
+    public void WarnOfUnsetProperties(ResourceFile resource, UnixFileMode mode, FileOwner owner)
     {
         if (FileOwner.Of(resource.Destination) is not { } actual)
         {
@@ -254,20 +287,12 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     }
 
     /// <summary>Returns false if the destination turns out to stay as it is, so that no reload is needed.</summary>
-    private async Task<bool> ReplaceAsync(
-        ResourceFile resource, StagedFile staged, UnixFileMode mode, FileOwner owner, Action onReplacing, CancellationToken cancel)
+    private bool Replace(ResourceFile resource, StagedFile staged, UnixFileMode mode, FileOwner owner, Action onReplacing)
     {
-        log.OutOfSync(resource.Destination);
-        staged.Complete();
-        if (!settings.IsSyncOnly && resource.CheckCommand.Length > 0)
+        // The check command may have edited the file, for example to format it.
+        if (IsChecked(resource) && File.Exists(staged.Path) && IsInstalled(resource.Destination, staged, mode, owner))
         {
-            await CheckAsync(resource, staged, cancel);
-
-            // The command may have edited the file, for example to format it.
-            if (File.Exists(staged.Path) && IsInstalled(resource.Destination, staged, mode, owner))
-            {
-                return false;
-            }
+            return false;
         }
 
         onReplacing();
@@ -285,18 +310,31 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         File.Exists(destination)
         && FileComparison.IsSame(destination, File.ReadAllBytes(staged.Path), mode, owner, staged, NullLogger.Instance);
 
+    private bool IsChecked(ResourceFile resource) => !settings.IsSyncOnly && resource.CheckCommand.Length > 0;
+
     /// <summary>Runs the check command. The command itself is a template, where <c>{{.src}}</c> is the staged file.</summary>
-    private async Task CheckAsync(ResourceFile resource, StagedFile staged, CancellationToken cancel)
+    /// <returns>The command if it has failed without seeing the staged file. Null if the file may be installed.</returns>
+    /// <exception cref="ConfdException">The command has refused the staged file.</exception>
+    private async Task<string?> CheckStagedAsync(ResourceFile resource, StagedFile staged, CancellationToken cancel)
     {
+        log.OutOfSync(resource.Destination);
+        staged.Complete();
+        if (!IsChecked(resource))
+        {
+            return null;
+        }
+
         try
         {
             string? destination = settings.IsForkForm ? resource.Destination : null;
             string command = CommandTemplate.Fill("checkcmd", resource.CheckCommand, staged.Path, destination);
-            string? failure = await ExecuteAsync(command, resource.CheckTimeout ?? settings.CheckTimeout, cancel);
-            if (failure is not null)
+            bool seesFile = !CommandTemplate.IgnoresSource(resource.CheckCommand, destination);
+            if (await CheckAsync(resource, command, isLastTry: seesFile, cancel) is not { } failure)
             {
-                throw new ConfdException($"Config check failed: {failure}");
+                return null;
             }
+
+            return seesFile ? throw new ConfdException(failure) : command;
         }
         catch (TemplateException bad)
         {
@@ -304,7 +342,7 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         }
     }
 
-    private async Task<string?> ExecuteAsync(string command, TimeSpan? timeout, CancellationToken cancel)
+    private async Task<string?> ExecuteAsync(string command, TimeSpan? timeout, bool isLastTry, CancellationToken cancel)
     {
         log.RunningCommand(command);
         var result = await ShellCommand.RunAsync(command, settings.Environment, timeout ?? settings.CommandTimeout, time, cancel);
@@ -313,9 +351,13 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
         {
             log.CommandOutput(output);
         }
-        else
+        else if (isLastTry)
         {
             log.FailedCommandOutput(output);
+        }
+        else
+        {
+            log.CheckFailedAtFirst(result.Failure, output);
         }
 
         return result.Failure;

@@ -98,7 +98,7 @@ internal sealed class StagedFile : IDisposable
         Complete();
         if (backups > 0 && FileOwner.IsFile(_destination))
         {
-            Backup.Keep(_destination, backups);
+            Backup.Keep(_destination, backups, _destination);
         }
 
         if (LibC.Rename(Path, _destination) == 0)

@@ -197,6 +197,13 @@ public sealed class BatchTests : IDisposable
 
             Assert.Equal(2, _workshop.Log.Count(line => line == "Rename failed - target is likely a mount. Trying to write instead"));
             Assert.Single(_workshop.Log, line => line == $"Target config {file} in sync");
+
+            foreach (var (text, left) in ((string, string)[])[("refused", "2"), ("good", "good")])
+            {
+                await batch.RunAsync([_workshop.Resource("a", text, $"check_cmd = \"grep -q good {file}\"")], Cancel);
+                Assert.Equal(left, _workshop.Read("a"));
+                Assert.Empty(Directory.GetFiles(_workshop[""], ".a*"));
+            }
         }
         finally
         {
