@@ -5,7 +5,7 @@ using Coreutil.Yaml;
 
 namespace Coreutil.Confd.Backends;
 
-/// <summary>The keys of a file, and warnings about the parts that give none. Of two pairs for a key the later one counts.</summary>
+/// <summary>The keys of a file, and warnings about what they lose of its text. Of two pairs for a key the later one counts.</summary>
 internal sealed record FlatYaml(IReadOnlyList<KeyValuePair<string, string>> Pairs, ImmutableArray<string> Warnings);
 
 /// <summary>
@@ -16,11 +16,14 @@ internal sealed class YamlKeys
 {
     private const int MostValues = 10_000_000;
     private const int MostWarnings = 10;
+    private const int MostNamedChanges = 100;
 
     private readonly string _file;
     private readonly bool _isForkForm;
     private readonly List<KeyValuePair<string, string>> _pairs = [];
     private readonly List<string> _warnings = [];
+    private readonly HashSet<YamlPlace> _changed = [];
+    private readonly List<string> _changes = [];
     private readonly long _mostCharactersOfKeys;
     private long _charactersOfKeys;
 
@@ -39,7 +42,7 @@ internal sealed class YamlKeys
     {
         var reader = new YamlKeys(file, isForkForm, text.Length);
         reader.Read(YamlDocuments.Parse(text, MostValues));
-        return new FlatYaml(reader._pairs, [.. reader._warnings]);
+        return new FlatYaml(reader._pairs, [.. reader._warnings, .. reader._changes]);
     }
 
     private void Read(YamlDocuments documents)
@@ -52,6 +55,11 @@ internal sealed class YamlKeys
         if (documents.Roots is [var root, ..] && !IsNull(root))
         {
             Flatten(root as YamlNode.Mapping ?? throw Error(root.Place, "the top level is no map of keys"), "/");
+        }
+
+        if (_changed.Count > MostNamedChanges)
+        {
+            _changes.Add($"{_file}: yaml: {_changed.Count - MostNamedChanges} more texts change in this way: put them in quotes");
         }
 
         // Upstream confd stops after the first document, so the others must not change its keys or fail the file.
@@ -74,6 +82,7 @@ internal sealed class YamlKeys
         {
             case YamlNode.Scalar scalar when TextOf(scalar) is { } value:
                 _pairs.Add(new(path, value));
+                WarnOfChangedText(scalar, value, "value", path);
                 break;
             case YamlNode.Sequence sequence:
                 for (int i = 0; i < sequence.Items.Count; i++)
@@ -83,7 +92,7 @@ internal sealed class YamlKeys
 
                 break;
             case YamlNode.Mapping map:
-                foreach (var (name, child) in EntriesOf(map))
+                foreach (var (name, child) in EntriesOf(map, path))
                 {
                     Flatten(child, GoPath.Join("/", path, name));
                 }
@@ -92,7 +101,7 @@ internal sealed class YamlKeys
         }
     }
 
-    private List<(string Name, YamlNode Value)> EntriesOf(YamlNode.Mapping map)
+    private List<(string Name, YamlNode Value)> EntriesOf(YamlNode.Mapping map, string path)
     {
         var merged = new List<(string Name, YamlNode Value)>();
         var own = new List<(string Name, YamlNode Value)>();
@@ -102,11 +111,12 @@ internal sealed class YamlKeys
             string name = TextOf(key) ?? throw Error(key.Place, "a key is no plain text: put it in quotes");
             if (name == "<<")
             {
-                merged.AddRange(MergedEntries(value));
+                merged.AddRange(MergedEntries(value, path));
                 continue;
             }
 
             own.Add((name, value));
+            WarnOfChangedText(key, name, "name", path, name);
             WarnOfInvisibleCharacters(key.Place, name);
             if (!earlier.TryAdd(name, (key.Place.Line, value)) && _warnings.Count < MostWarnings)
             {
@@ -138,6 +148,17 @@ internal sealed class YamlKeys
         }
     }
 
+    /// <summary>The warning does not repeat a value, because it may be a password. Who has written a tag knows of the type.</summary>
+    private void WarnOfChangedText(YamlNode node, string text, string part, string path, string child = "")
+    {
+        bool isChanged = node is YamlNode.Scalar { Tag: null } scalar && scalar.Value != text;
+        if (isChanged && _changed.Add(node.Place) && _changed.Count <= MostNamedChanges)
+        {
+            string change = text is "true" or "false" ? $"becomes {text}" : "is read as a number, which changes its text";
+            _changes.Add(Describe(node.Place, $"the {part} of {GoPath.Join("/", path, child)} {change}: put it in quotes to keep it"));
+        }
+    }
+
     private void WarnOfInvisibleCharacters(YamlPlace place, string name)
     {
         bool hasMark = name.Contains('\uFEFF', StringComparison.Ordinal);
@@ -148,10 +169,10 @@ internal sealed class YamlKeys
         }
     }
 
-    private IEnumerable<(string Name, YamlNode Value)> MergedEntries(YamlNode value) => value switch
+    private IEnumerable<(string Name, YamlNode Value)> MergedEntries(YamlNode value, string path) => value switch
     {
-        YamlNode.Mapping map => EntriesOf(map),
-        YamlNode.Sequence several => several.Items.Reverse().SelectMany(MergedEntries),
+        YamlNode.Mapping map => EntriesOf(map, path),
+        YamlNode.Sequence several => several.Items.Reverse().SelectMany(item => MergedEntries(item, path)),
         _ => throw Error(value.Place, "map merge requires map or sequence of maps as the value"),
     };
 

@@ -20,7 +20,6 @@ internal static class ForkFunctions
         },
         Define("toJson", [GoTypes.Interface], values => GoJsonWriter.Write(values[0].Data, isIndented: false)),
         Define("toPrettyJson", [GoTypes.Interface], values => GoJsonWriter.Write(values[0].Data, isIndented: true)),
-        new("fromJson", [GoTypes.String], values => Value.Interface(GoJson.Parse(Text(values[0])))),
         Define("nindent", [GoTypes.Int, GoTypes.String], values => "\n" + IndentAll(Number(values[0]), Text(values[1]))),
         Define("squote", [GoTypes.String], values => $"'{Text(values[0]).Replace("'", "''", StringComparison.Ordinal)}'"),
         Define("repeat", [GoTypes.Int, GoTypes.String], values => Repeat(Number(values[0]), Text(values[1]))),

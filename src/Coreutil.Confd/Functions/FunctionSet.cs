@@ -14,6 +14,7 @@ internal static class FunctionSet
     [
         .. StoreFunctions.Create(keys),
         .. TextFunctions.All,
+        .. JsonFunctions.Create(warn),
         .. WordFunctions.All,
         .. NumberFunctions.All,
         .. CollectionFunctions.All,

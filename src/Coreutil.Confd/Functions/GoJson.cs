@@ -16,16 +16,25 @@ internal sealed class GoJson
     /// <summary>The nesting limit. Go allows 10000. The lower limit prevents a stack overflow in this parser and in the code that prints the value.</summary>
     private const int DeepestNesting = 1000;
 
-    private int _count;
+    private const int MostWarnings = 10;
 
-    public static GoMap ParseObject(string text) => Parse(text) switch
+    private readonly Action<string>? _warn;
+    private int _count;
+    private int _warnings;
+
+    /// <summary>The name of the innermost field that is being read. Null outside all objects.</summary>
+    private string? _field;
+
+    private GoJson(Action<string>? warn) => _warn = warn;
+
+    public static GoMap ParseObject(string text, Action<string>? warn) => Parse(text, warn) switch
     {
         null => new GoMap(),
         GoMap map => map,
         var other => throw Mismatch(other, GoTypes.Map),
     };
 
-    public static GoSlice ParseArray(string text) => Parse(text) switch
+    public static GoSlice ParseArray(string text, Action<string>? warn) => Parse(text, warn) switch
     {
         null => new GoSlice(GoTypes.InterfaceSlice, []),
         GoSlice slice => slice,
@@ -38,7 +47,7 @@ internal sealed class GoJson
         return new FunctionException($"json: cannot unmarshal {kind} into Go value of type {type}");
     }
 
-    public static object? Parse(string text)
+    public static object? Parse(string text, Action<string>? warn)
     {
         byte[] bytes = GoText.ToBytes(text);
         if (GoJsonSyntax.Refuse(bytes) is { } failure)
@@ -48,7 +57,7 @@ internal sealed class GoJson
 
         var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { MaxDepth = DeepestNesting + 1 });
         reader.Read();
-        return new GoJson().ReadValue(ref reader);
+        return new GoJson(warn).ReadValue(ref reader);
     }
 
     private object? ReadValue(ref Utf8JsonReader reader) => reader.TokenType switch
@@ -73,13 +82,16 @@ internal sealed class GoJson
     private GoMap ReadObject(ref Utf8JsonReader reader)
     {
         var map = new GoMap();
+        string? outer = _field;
         while (reader.Read() && reader.TokenType != JsonTokenType.EndObject)
         {
             string key = ReadString(reader.ValueSpan);
+            _field = key;
             reader.Read();
             map[key] = ReadElement(ref reader);
         }
 
+        _field = outer;
         return map;
     }
 
@@ -103,9 +115,23 @@ internal sealed class GoJson
         return GoText.FromUtf16(Regex.Unescape(text));
     }
 
-    private static double ReadNumber(string digits)
+    private double ReadNumber(string digits)
     {
         double number = double.Parse(digits, NumberStyles.Float, CultureInfo.InvariantCulture);
-        return double.IsFinite(number) ? number : throw new FunctionException($"json: cannot unmarshal number {digits} into Go value of type float64");
+        if (!double.IsFinite(number))
+        {
+            throw new FunctionException($"json: cannot unmarshal number {digits} into Go value of type float64");
+        }
+
+        // The warning leaves out the number, because it may be a secret.
+        if (_warn is not null && _warnings < MostWarnings && FloatFormat.Format(number, 'g', -1) != digits)
+        {
+            _warnings++;
+            string place = _field is null ? "a text" : $"the field {GoText.ToUtf16(GoText.Quote(_field))}";
+            _warn($"a number in {place} of JSON is not printed as it is written (1.10 gives 1.1, and 1000000 gives 1e+06): "
+                + "put it in quotes, or format it with printf");
+        }
+
+        return number;
     }
 }

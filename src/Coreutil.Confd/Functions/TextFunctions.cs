@@ -24,8 +24,6 @@ internal static class TextFunctions
         Define("trimSuffix", [GoTypes.String, GoTypes.String], values => TrimSuffix(Text(values[0]), Text(values[1]))),
         Define("base64Encode", [GoTypes.String], values => Convert.ToBase64String(GoText.ToBytes(Text(values[0])))),
         Define("base64Decode", [GoTypes.String], values => DecodeBase64(Text(values[0]))),
-        Define("json", [GoTypes.String], values => GoJson.ParseObject(Text(values[0]))),
-        Define("jsonArray", [GoTypes.String], values => GoJson.ParseArray(Text(values[0]))),
     ];
 
     /// <summary>Splits a text. An empty separator splits after each character.</summary>

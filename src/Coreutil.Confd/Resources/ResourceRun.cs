@@ -36,6 +36,8 @@ internal enum RunOutcome
 /// <param name="diff">Receives the changes that a dry run would make. Null: do not show them.</param>
 internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILogger log, TimeProvider time, TextWriter? diff = null)
 {
+    private const int MostRememberedWarnings = 10_000;
+
     private readonly ConcurrentDictionary<string, bool> _warnings = new(StringComparer.Ordinal);
     private object _pass = new();
 
@@ -108,8 +110,9 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     public static string DirectoryOf(ResourceFile resource) => Path.GetDirectoryName(Path.GetFullPath(FileOf(resource)))!;
 
     /// <summary>Returns the file that a run replaces.</summary>
-    public static string FileOf(ResourceFile resource) =>
-        resource.FollowsLinks && File.Exists(resource.Destination) ? TargetOf(Path.GetFullPath(resource.Destination)) : resource.Destination;
+    public static string FileOf(ResourceFile resource) => resource.FollowsLinks && File.Exists(resource.Destination)
+        ? TargetOf(Path.GetFullPath(resource.Destination))
+        : resource.Destination;
 
     /// <summary>Takes back a file that was on trial when a confd ended.</summary>
     public void UndoInterruptedTrial(ResourceFile resource)
@@ -280,6 +283,12 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     /// <summary>A watch may run a resource many times in a minute, and the cause stays the same.</summary>
     private void WarnOnce(string warning)
     {
+        // A warning may name a field of a value, and a watch may see new ones without end.
+        if (_warnings.Count >= MostRememberedWarnings)
+        {
+            _warnings.Clear();
+        }
+
         if (_warnings.TryAdd(warning, true))
         {
             log.Warn(HideSecrets(warning));

@@ -9,6 +9,8 @@ namespace Coreutil.FunctionalTests.Recorded;
 public sealed partial class ConfdCasesTests
 {
     private const string ReplacedPrefix = @"^WARNING .*: prefix in line \d+ is replaced by the general prefix /dev.*";
+    private const string ChangedNumbers = @"^(WARNING \S+: a number in the field ""\w+"" of JSON is not printed as it is written .*\n?)+";
+    private const string ChangedTexts = @"^(WARNING \S+: yaml: line \d+: the (value|name) of /\S+ .*: put it in quotes to keep it\n?)+";
 
     /// <summary>Patterns of what coreutil adds to the log of some cases (docs/reference/differences.md). The rest must be equal.</summary>
     private static readonly Dictionary<string, string> _additions = new()
@@ -17,6 +19,14 @@ public sealed partial class ConfdCasesTests
         ["no-template-table"] = @"^(WARNING .* move it below \[template\]\n){3}|: @DIR@\S+ has no table \[template\]$",
         ["prefix-flag-overrides"] = ReplacedPrefix,
         ["e-prefix-flag"] = ReplacedPrefix,
+        ["json-print-whole"] = ChangedNumbers,
+        ["json-truth"] = ChangedNumbers,
+        ["json-eq-int-mismatch"] = ChangedNumbers,
+        ["json-eq-float-lit"] = ChangedNumbers,
+        ["json-null-deep"] = ChangedNumbers,
+        ["json-field-on-string"] = ChangedNumbers,
+        ["yaml-mapping"] = ChangedTexts,
+        ["yaml-floats"] = ChangedTexts,
     };
 
     [Fact]

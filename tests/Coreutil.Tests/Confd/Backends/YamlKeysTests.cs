@@ -108,6 +108,33 @@ public sealed class YamlKeysTests
         Assert.StartsWith($"k.yml: yaml: {warning}", Assert.Single(read.Warnings), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("a: {version: 1.10}", "value of /a/version is read as a number, which changes its text")]
+    [InlineData("zip: [01234]", "value of /zip/0 is read as a number, which changes its text")]
+    [InlineData("sha: 1234e56", "value of /sha is read as a number, which changes its text")]
+    [InlineData("{\"json\": 1.0}", "value of /json is read as a number, which changes its text")]
+    [InlineData("country: NO", "value of /country becomes false")]
+    [InlineData("a: &x yes\nb: *x", "value of /a becomes true")]
+    [InlineData("a: {on: x}", "name of /a/true becomes true")]
+    [InlineData("010: x", "name of /8 is read as a number, which changes its text")]
+    public void A_text_that_changes_is_named_once(string yaml, string change) => Assert.Equal(
+        $"k.yml: yaml: line 1: the {change}: put it in quotes to keep it",
+        Assert.Single(YamlKeys.Read(yaml, "k.yml", isForkForm: false).Warnings));
+
+    [Theory]
+    [InlineData("a: [true, 12, -1.5, 1.2.3, '1.10', \"NO\", !!str 017, !!int 017, ~, 12345678901234567890123]", false)]
+    [InlineData("country: NO", true)]
+    public void A_text_that_stays_causes_no_warning(string yaml, bool isForkForm) =>
+        Assert.Empty(YamlKeys.Read(yaml, "k.yml", isForkForm).Warnings);
+
+    [Fact]
+    public void Changed_texts_beyond_a_hundred_are_counted()
+    {
+        var warnings = YamlKeys.Read($"a: [{string.Join(',', Enumerable.Repeat("yes", 103))}]", "k.yml", isForkForm: false).Warnings;
+
+        Assert.Equal((101, "k.yml: yaml: 3 more texts change in this way: put them in quotes"), (warnings.Length, warnings[^1]));
+    }
+
     [Fact]
     public void The_marks_around_one_document_cause_no_warning() =>
         Assert.Empty(YamlKeys.Read("---\na: 1\n...\n---\n# end\n", "k.yml", isForkForm: false).Warnings);

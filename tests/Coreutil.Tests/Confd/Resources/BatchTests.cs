@@ -125,6 +125,26 @@ public sealed class BatchTests : IDisposable
         Assert.Equal(text.Length == 0 ? ["Config check failed: exit status 1"] : [], result.Failures.Select(failure => failure.Message));
     }
 
+    [Theory]
+    [InlineData("(json `{\"v\": 1.10}`).v", "1.1", "the field \"v\"")]
+    [InlineData("(fromJson `{\"v\": [{\"w\": 1}, 1000000]}`).v", "[map[w:1] 1e+06]", "the field \"v\"")]
+    [InlineData("jsonArray `[1e3]`", "[1000]", "a text")]
+    [InlineData("jsonArray `[80, -1.5, \"1.10\"]`", "[80 -1.5 1.10]", null)]
+    public async Task A_number_of_JSON_that_is_printed_in_another_way_is_named_once(string action, string text, string? place)
+    {
+        var batch = _workshop.Batch(_backend);
+        var resource = _workshop.Resource("a", "{{" + action + "}}");
+        _workshop.LeastLevel = LogLevel.Warning;
+
+        await batch.RunAsync([resource], Cancel);
+        await batch.RunAsync([resource], Cancel);
+
+        Assert.Equal(text, _workshop.Read("a"));
+        Assert.Equal(
+            place is null ? [] : [$"{resource.TemplatePath}: a number in {place}"],
+            _workshop.Log.Select(line => line.Split(" of JSON")[0]));
+    }
+
     [Fact]
     public async Task Without_commands_only_the_files_are_written()
     {

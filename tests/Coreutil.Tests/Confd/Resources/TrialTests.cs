@@ -160,7 +160,8 @@ public sealed class TrialTests : IDisposable
     {
         Install("a", "old");
 
-        var result = await RunAsync(Resource("a", "new") with { CheckCommand = "sleep 1000", CheckTimeout = TimeSpan.FromMilliseconds(50) });
+        var result = await RunAsync(
+            Resource("a", "new") with { CheckCommand = "sleep 1000", CheckTimeout = TimeSpan.FromMilliseconds(50) });
 
         Assert.Equal("Config check failed: killed: it ran longer than 50ms", Assert.Single(result.Failures).Message);
         Assert.Equal(("old", ""), (_workshop.Read("etc/a"), _workshop.Read("reloads")));
@@ -189,7 +190,8 @@ public sealed class TrialTests : IDisposable
         var batch = _workshop.Batch(_backend);
         var running = await StartEndlessTrialAsync(batch, stopping.Token);
         Install("c", "");
-        ResourceFile[] neighbours = [Resource("b", ",b") with { CheckCommand = "" }, Resource("c", "") with { CheckCommand = EndlessCheck }];
+        ResourceFile[] neighbours =
+            [Resource("b", ",b") with { CheckCommand = "" }, Resource("c", "") with { CheckCommand = EndlessCheck }];
 
         var reloading = batch.RunAsync(neighbours, Cancel);
         await _workshop.UntilAsync("etc/b", text => text.Length > 0);
