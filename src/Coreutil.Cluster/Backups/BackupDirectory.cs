@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Packing;
 using Coreutil.Etcd.Server.Settings;
 
 namespace Coreutil.Cluster.Backups;
@@ -20,7 +21,7 @@ internal sealed partial class BackupDirectory(string path)
         if (!Directory.Exists(path))
         {
             string cause = File.Exists(path) ? "not a directory" : Permission.WhyNotFound(path);
-            throw new BackupException($"cannot read the backup {path}: {cause}");
+            throw new BackupException(PackedFile.Explain(path, holdsDirectory: true) ?? $"cannot read the backup {path}: {cause}");
         }
 
         if (Backup.IsIn(path))

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Coreutil.Core.Packing;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Startup;
 using Coreutil.Etcd.Server.Wal;
@@ -77,6 +78,6 @@ public static class SavedFile
         return (SnapshotFile.ReadHead(file) is { } position ? SnapshotCodec.Read(position, file) : null, hash);
     }
 
-    private static IOException Damage(FileStream file) =>
-        new($"{file.Name} is damaged or incomplete, or is not from 'snapshot save': use another backup");
+    private static IOException Damage(FileStream file) => new(
+        PackedFile.Explain(file.Name) ?? $"{file.Name} is damaged or incomplete, or is not from 'snapshot save': use another backup");
 }

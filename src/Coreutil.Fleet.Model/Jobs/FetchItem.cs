@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Coreutil.Core.Packing;
 using Coreutil.Fleet.Jobs.Quadlets;
 
 namespace Coreutil.Fleet.Jobs;
@@ -24,7 +25,13 @@ public sealed record FetchItem(Uri Url, string Sha256)
     private const int WordsBeforeOptions = 2;
 
     public static ImmutableArray<string> Formats { get; } =
-        ["tar", "tar.gz", "tar.xz", "tar.zst", "tar.bz2", "zip", "gz", "xz", "zst", "bz2", "file"];
+    [
+        PackedFormat.Tar.Ending,
+        .. PackedFormat.Compressions.Select(format => $"tar.{format.Ending}"),
+        PackedFormat.Zip.Ending,
+        .. PackedFormat.Compressions.Select(format => format.Ending),
+        "file",
+    ];
 
     /// <summary>One of <see cref="Formats"/>. Null: the name in the URL decides.</summary>
     public string? Format { get; init; }

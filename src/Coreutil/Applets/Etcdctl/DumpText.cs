@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
 using Coreutil.Core.Files;
+using Coreutil.Core.Packing;
 
 namespace Coreutil.Applets.Etcdctl;
 
@@ -11,7 +12,6 @@ internal sealed class DumpText(Stream source)
     /// <summary>The limit of a line or a value. It leaves room for the escapes of JSON, and for a raised --max-request-bytes.</summary>
     public const int LineLimit = 256 << 20;
 
-    private const int LongestMark = 4;
     private static readonly StreamPipeReaderOptions _options = new(bufferSize: 64 << 10, leaveOpen: true);
     private static readonly UTF8Encoding _strictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
     private PipeReader? _utf8;
@@ -49,8 +49,15 @@ internal sealed class DumpText(Stream source)
     private async Task<PipeReader> OpenAsync(CancellationToken cancel)
     {
         var bytes = PipeReader.Create(source, _options);
-        var start = (await bytes.ReadAtLeastAsync(LongestMark, cancel)).Buffer;
-        var (encoding, markLength) = TextFile.Detect(start.Slice(0, Math.Min(LongestMark, start.Length)).ToArray());
+        var start = (await bytes.ReadAtLeastAsync(PackedFormat.HeadLength, cancel)).Buffer;
+        byte[] head = start.Slice(0, Math.Min(PackedFormat.HeadLength, start.Length)).ToArray();
+        if (PackedFormat.Of(head) is { } format)
+        {
+            string? ofFile = source is FileStream file ? PackedFile.Explain(file.Name) : null;
+            throw new FormatException(ofFile ?? $"the dump is {PackedFile.Describe(format)}: unpack it first");
+        }
+
+        var (encoding, markLength) = TextFile.Detect(head);
         bytes.AdvanceTo(start.GetPosition(markLength));
         return encoding is UTF8Encoding
             ? bytes

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Packing;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Startup;
 
@@ -67,6 +68,11 @@ internal static class BackupCommand
             throw EtcdctlFailure.BadArguments("etcdctl: backup needs --data-dir and --backup-dir");
         }
 
+        if (PackedFile.Explain(data, holdsDirectory: true) is { } packed)
+        {
+            throw EtcdctlFailure.BadArguments($"etcdctl: {packed}");
+        }
+
         using var step = session.Context.Progress?.Begin(() => $"Copying {data}");
         foreach (string warning in DataDirectoryBackup.Copy(data, wal, backup, backupWal))
         {
@@ -100,6 +106,10 @@ internal static class BackupCommand
         {
             await using var saved = File.OpenRead(file);
             await DataDirectoryBackup.UnpackAsync(saved, directory, cancel);
+        }
+        catch (EtcdStartException) when (PackedFile.Explain(file) is { } packed)
+        {
+            throw EtcdctlFailure.BadArguments($"etcdctl: {packed}");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

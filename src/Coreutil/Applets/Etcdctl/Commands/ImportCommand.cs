@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Packing;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Applets.Etcdctl.Commands;
@@ -83,7 +84,8 @@ internal static class ImportCommand
         }
         catch (Exception failure) when (failure is JsonException or FormatException)
         {
-            throw EtcdctlFailure.BadArguments($"etcdctl: {path} is not a snapshot of etcd 0.4: {failure.Message}");
+            string cause = PackedFile.Explain(path) ?? $"{path} is not a snapshot of etcd 0.4: {failure.Message}";
+            throw EtcdctlFailure.BadArguments($"etcdctl: {cause}");
         }
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Packing;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Import;
 using Coreutil.Etcd.Server.Settings;
@@ -47,7 +48,7 @@ internal static class ImportDataCommand
         }
         catch (EtcdStartException failure)
         {
-            throw EtcdctlFailure.BadArguments($"etcdctl: {failure.Message}");
+            throw EtcdctlFailure.BadArguments($"etcdctl: {PackedFile.Explain(source, holdsDirectory: true) ?? failure.Message}");
         }
     }
 
