@@ -58,7 +58,7 @@ public sealed class HelpTests
     }
 
     [Theory]
-    [InlineData("etcdctl gte /x", 0, "etcdctl: unknown command 'gte', did you mean 'get'?\nRun 'etcdctl --help' for usage.\n")]
+    [InlineData("etcdctl gte /x", 3, "etcdctl: unknown command 'gte', did you mean 'get'?\nRun 'etcdctl --help' for usage.\n")]
     [InlineData("confd -onetim", 2, "confd: flag provided but not defined: -onetim, did you mean\n  'onetime'?\nRun 'confd --help' for usage.\n")]
     [InlineData("fleetctl rm", 2, "Error: unknown command \"rm\" for \"fleetctl\", did you mean\n  \"destroy\"?\nRun 'fleetctl --help' for usage.\n")]
     public async Task A_terminal_gets_the_mistake_without_the_whole_help(string arguments, int code, string error) =>
@@ -66,5 +66,6 @@ public sealed class HelpTests
 
     [Fact]
     public async Task A_script_that_runs_in_a_terminal_still_reads_the_upstream_answer() =>
-        Assert.Equal("No help topic for 'gte'\n", (await ProgramRun.OfAsync("etcdctl gte", errorTerminal: _narrow)).Output);
+        Assert.StartsWith(
+            "Incorrect Usage.", (await ProgramRun.OfAsync("etcdctl ls --frob", errorTerminal: _narrow)).Output, StringComparison.Ordinal);
 }

@@ -54,7 +54,8 @@ public sealed class FleetMoveTests : IDisposable
 
             await MoveToV3Async(machine, url);
 
-            Assert.Equal("", (await EtcdctlAsync("--endpoints", url, "--etcd-api", "v2", "dump")).Output);
+            string left = (await EtcdctlAsync("--endpoints", url, "--etcd-api", "v2", "dump")).Output;
+            Assert.EndsWith("{\"end\":true,\"records\":0}\n", left, StringComparison.Ordinal);
             var hidden = await Published.RunAsync(Published.Link("etcdctl"), ["--endpoints", url, "--etcd-api=v2", "ls", "/_coreos.com"]);
             Assert.Contains("Key not found", hidden.Error, StringComparison.Ordinal);
 

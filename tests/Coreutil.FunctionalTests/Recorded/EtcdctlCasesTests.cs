@@ -7,6 +7,15 @@ namespace Coreutil.FunctionalTests.Recorded;
 /// <summary>Runs the recorded commands of upstream etcdctl, and compares exit code, output and errors.</summary>
 public sealed partial class EtcdctlCasesTests : IDisposable
 {
+    /// <summary>What the wrong call of a case gives here, from what etcdctl 2.3 has printed (docs/reference/differences.md).</summary>
+    private static readonly Dictionary<string, Func<Printed, Printed>> _corrections = new()
+    {
+        ["unknown-command"] = recorded => new(3, "", recorded.Output),
+        ["unknown-flag"] = recorded => Refused(recorded, "flag provided but not defined: -frob"),
+        ["set-ttl-bad"] = recorded => Refused(recorded, "invalid value \"abc\" for flag -ttl: parse error"),
+        ["timeout-flags"] = recorded => Refused(recorded, "invalid value \"bogus\" for flag -timeout: time: invalid duration \"bogus\""),
+    };
+
     private readonly TemporaryDirectory _directory = new();
 
     public void Dispose() => _directory.Dispose();
@@ -47,9 +56,10 @@ public sealed partial class EtcdctlCasesTests : IDisposable
             }
 
             int exitCode = await process.EndAsync();
+            var expected = _corrections.TryGetValue(replayed.Name, out var correct) ? correct(step.Expect) : step.Expect;
             compared.Add((
-                Text(step.Expect.ExitCode, step.Expect.Output, step.Expect.Error),
-                Text(exitCode, Neutral(process.Output, placeholders), step.Expect.Error is null ? null : Neutral(process.Error, placeholders)),
+                Text(expected.ExitCode, expected.Output, expected.Error),
+                Text(exitCode, Neutral(process.Output, placeholders), expected.Error is null ? null : Neutral(process.Error, placeholders)),
                 string.Join(' ', step.Arguments ?? ["await", step.Await!])));
         }
 
@@ -57,6 +67,12 @@ public sealed partial class EtcdctlCasesTests : IDisposable
         using var removed = await Daemon.Http.DeleteAsync(new Uri(placeholders.Fill("${E}/v2/keys${P}?recursive=true")));
         Assert.All(compared, pair => RecordedTime.AssertSame(pair.Recorded, pair.Observed, pair.Step));
     }
+
+    /// <summary>The other steps of the case stay as recorded.</summary>
+    private static Printed Refused(Printed recorded, string reason) =>
+        recorded.Output.StartsWith("Incorrect Usage.", StringComparison.Ordinal)
+            ? new(1, recorded.Output, $"etcdctl: {reason}\n")
+            : recorded;
 
     private static CapturedProcess Run(EtcdctlStep step, Placeholders placeholders)
     {

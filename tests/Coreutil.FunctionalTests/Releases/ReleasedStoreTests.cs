@@ -67,8 +67,12 @@ public sealed partial class ReleasedStoreTests
         string dumped = (await Published.RunAsync(Published.Link("etcdctl"), [.. connection, "dump"])).Of("dump");
         Assert.Equal(Lasting(await File.ReadAllTextAsync(data["dump.jsonl"])), Lasting(dumped));
 
+        // Only format 2 has marks and deadlines.
         static string[] Lasting(string dump) =>
-            [.. Ttl().Replace(dump, "\"ttl\":N").Split('\n').Where(line => !line.Contains("/brief", StringComparison.Ordinal))];
+        [
+            .. Ttl().Replace(dump, "\"ttl\":N").Split('\n')
+                .Where(line => line.StartsWith("{\"key", StringComparison.Ordinal) && !line.Contains("/brief", StringComparison.Ordinal)),
+        ];
     }
 
     private static string PathOf(JsonNode answer) => (string)answer["path"]!;
@@ -118,7 +122,7 @@ public sealed partial class ReleasedStoreTests
         return body.ToJsonString();
     }
 
-    [GeneratedRegex("\"ttl\":[0-9]+")]
+    [GeneratedRegex("\"ttl\":[0-9]+(,\"expiration\":\"[^\"]*\")?")]
     private static partial Regex Ttl();
 
     private Task<Daemon> StartAsync(string directory, params string[] arguments) => Daemon.StartAsync(

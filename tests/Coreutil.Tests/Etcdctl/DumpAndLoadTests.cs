@@ -66,9 +66,9 @@ public sealed class DumpAndLoadTests
     }
 
     [Fact]
-    public async Task A_checked_dump_that_is_cut_at_any_character_writes_nothing()
+    public async Task A_dump_that_is_cut_at_any_character_writes_nothing()
     {
-        for (int length = 1; length < Checked.Length; length++)
+        for (int length = 0; length < Checked.Length; length++)
         {
             var keys = new FakeKeys();
 
@@ -149,7 +149,21 @@ public sealed class DumpAndLoadTests
 
         var dump = await DumpCheck.OfAsync(input, TestContext.Current.CancellationToken);
 
-        Assert.StartsWith("line 2 has the field \"tll\", which has no effect", dump.Warning, StringComparison.Ordinal);
+        Assert.StartsWith("line 2 has the field \"tll\", which has no effect", dump.Warnings[0], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Checked, "^$")]
+    [InlineData(Checked + "\n{\"key\":\"/c\",\"value\":\"3\"}", "^the keys from line 5 on have no end mark[^\n]*$")]
+    [InlineData("{\"key\":\"/lock\",\"value\":\"me\",\"ttl\":9}", "\nkeys with a ttl but no expiration: 1, such as \"/lock\"")]
+    [InlineData("{\"key\":\"/lock\",\"value\":\"me\",\"ttl\":9,\"expiration\":\"2026-01-02T03:04:05Z\"}", "^the keys[^\n]*$")]
+    public async Task What_a_dump_cannot_tell_is_named(string text, string warnings)
+    {
+        using var input = new DumpReader(PipeOf(Encoding.UTF8.GetBytes(text)));
+
+        var dump = await DumpCheck.OfAsync(input, TestContext.Current.CancellationToken);
+
+        Assert.Matches(warnings, string.Join('\n', dump.Warnings));
     }
 
     // The first write is the slowest, so it would win if the writes ran at the same time.
@@ -174,7 +188,7 @@ public sealed class DumpAndLoadTests
 
     // The clock shows 03:04:05.
     [Fact]
-    public async Task The_time_since_a_checked_dump_counts_and_expired_keys_are_left_out()
+    public async Task The_time_since_a_dump_counts_and_expired_keys_are_left_out()
     {
         var keys = new ScriptedKeys().Answer("set", "/d", 1).Answer("set", "/d/k", 2).Answer("set", "/e", 3);
         var writer = new TreeWriter(keys, new SteppedTime());
@@ -228,7 +242,7 @@ public sealed class DumpAndLoadTests
         var keys = new ScriptedKeys().Answer("get", "/a", 1, "1").Answer("get", "/_hidden/b", 1, "2");
         using var output = new StringWriter { NewLine = "\n" };
 
-        await DumpCommand.WriteAsync(keys, output, ["/a", "/_hidden"], hasDeadlines: false, progress: null, CancellationToken.None);
+        await DumpCommand.WriteAsync(keys, output, ["/a", "/_hidden"], progress: null, CancellationToken.None);
 
         Assert.Equal("{\"key\":\"/a\",\"value\":\"1\"}\n{\"key\":\"/_hidden/b\",\"value\":\"2\"}\n", output.ToString());
         Assert.Equal(["get /a recursive", "get /_hidden recursive"], keys.Asked);

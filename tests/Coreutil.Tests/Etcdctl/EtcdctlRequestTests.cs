@@ -325,7 +325,15 @@ public sealed class EtcdctlRequestTests
     {
         string file = Path.GetTempFileName();
         var dumped = await RunAsync("dump", "", _ => Tree);
-        Assert.Equal((0, "{\"key\":\"/d/k\",\"value\":\"1\"}\n{\"key\":\"/d/s\",\"dir\":true}\n{\"key\":\"/e\",\"dir\":true}\n", ""), dumped);
+        const string Whole = """
+            {"dump":2,"authentication":false}
+            {"key":"/d/k","value":"1"}
+            {"key":"/d/s","dir":true}
+            {"key":"/e","dir":true}
+            {"end":true,"records":3}
+
+            """;
+        Assert.Equal((0, Whole, ""), dumped);
         File.WriteAllText(file, dumped.Output);
         _asked.Clear();
 
@@ -374,14 +382,20 @@ public sealed class EtcdctlRequestTests
             await context.Response.WriteAsync(Leaf);
         });
         string[] program = ["etcdctl", "--total-timeout", "1m", "--endpoints", server.Url.ToString()];
+        const string Whole = """
+            {"dump":2,"authentication":false}
+            {"key":"/a","value":"v"}
+            {"end":true,"records":1}
+
+            """;
 
         var dump = InvokeAsync([.. program, "dump"], "");
-        var load = InvokeAsync([.. program, "--no-sync", "load"], """{"key":"/a","value":"v"}""");
+        var load = InvokeAsync([.. program, "--no-sync", "load"], Whole);
         await Eventually.IsTrueAsync(() => areTreesAsked.IsSet, "the trees are not requested");
         var get = InvokeAsync([.. program, "--no-sync", "get", "/key"], "");
 
         Assert.Contains("exceeded header timeout", (await get.Soon()).Error, StringComparison.Ordinal);
-        Assert.Equal((0, "{\"key\":\"/a\",\"value\":\"v\"}\n", ""), await dump.Soon());
+        Assert.Equal((0, Whole, ""), await dump.Soon());
         Assert.Equal((0, "", ""), await load.Soon());
     }
 

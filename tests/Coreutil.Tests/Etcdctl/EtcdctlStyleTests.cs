@@ -6,7 +6,7 @@ using Coreutil.Core.CommandLine;
 
 namespace Coreutil.Tests.Etcdctl;
 
-// etcd.md §6: flags may stand before and after the key, and usage errors go to stdout with exit code 0. --strict is coreutil's addition.
+// etcd.md §6: flags may stand before and after the key. Wrong calls exit as in etcdctl 3.4. --strict is coreutil's addition.
 public sealed class EtcdctlStyleTests
 {
     private readonly StringWriter _output = new() { NewLine = "\n" };
@@ -41,21 +41,34 @@ public sealed class EtcdctlStyleTests
     }
 
     [Theory]
-    [InlineData("frobnicate", 0, "No help topic for 'frobnicate'\n", "")]
+    [InlineData("frobnicate", 3, "", "No help topic for 'frobnicate'\n")]
     [InlineData("--strict frobnicate", 1, "", "etcdctl: unknown command 'frobnicate'\n")]
     [InlineData("--strict set --frob /k", 1, "", "etcdctl: flag provided but not defined: -frob\n")]
     [InlineData("--strict set --ttl abc /k", 1, "", "etcdctl: invalid value \"abc\" for flag -ttl: parse error\n")]
     [InlineData("frobnicate --strict", 1, "", "etcdctl: unknown command 'frobnicate'\n")]
-    [InlineData("frobnicate -- --strict", 0, "No help topic for 'frobnicate'\n", "")] // after -- the word is no flag of etcdctl
+    [InlineData("frobnicate -- --strict", 3, "", "No help topic for 'frobnicate'\n")] // after -- the word is no flag of etcdctl
     [InlineData("--version", 0, "etcdctl version 2.3.8\n", "")]
-    [InlineData("--version=false frobnicate", 0, "No help topic for 'frobnicate'\n", "")]
-    [InlineData("group nosuch", 0, "No help topic for 'nosuch'\n", "")]
-    [InlineData("group --help nosuch", 0, "No help topic for 'nosuch'\n", "")] // a group accepts --help and ignores it
-    [InlineData("help nosuch", 0, "No help topic for 'nosuch'\n", "")]
-    public async Task Mistakes_print_help_and_return_success_unless_strict(string line, int exitCode, string output, string error)
+    [InlineData("--version=false frobnicate", 3, "", "No help topic for 'frobnicate'\n")]
+    [InlineData("group nosuch", 3, "", "No help topic for 'nosuch'\n")]
+    [InlineData("group --help nosuch", 3, "", "No help topic for 'nosuch'\n")] // a group accepts --help and ignores it
+    [InlineData("help nosuch", 3, "", "No help topic for 'nosuch'\n")]
+    public async Task A_wrong_call_fails(string line, int exitCode, string output, string error)
     {
         Assert.Equal(exitCode, await InvokeAsync(line));
         Assert.Equal((output, error), (_output.ToString(), _error.ToString()));
+    }
+
+    [Theory]
+    [InlineData("set /limit -5", "-5: write -- before the key if the value begins with a dash")]
+    [InlineData("set --ttl abc /k v", "parse error")]
+    [InlineData("--frob set /k v", "not defined: -frob")]
+    [InlineData("group --frob add", "not defined: -frob")]
+    [InlineData("help -x", "not defined: -x")]
+    public async Task A_wrong_flag_prints_the_help_and_its_reason_and_exits_with_1(string line, string reason)
+    {
+        Assert.Equal((1, ""), (await InvokeAsync(line), _ran));
+        Assert.StartsWith("Incorrect Usage.\n\nNAME:", _output.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith($"{reason}\n", _error.ToString(), StringComparison.Ordinal);
     }
 
     // Recorded from upstream etcdctl: "help TOPIC" uses the form of a command even for a group. "GROUP help" uses the form of the program.
@@ -68,7 +81,6 @@ public sealed class EtcdctlStyleTests
     [InlineData("group help add", "NAME:\n   etcdctl group add - adds\n\nUSAGE:\n   etcdctl group add [command options] <role> \n\nOPTIONS:\n   -c [-c option -c option]\twhat\n   \n")]
     [InlineData("help help", "NAME:\n    - Shows a list of commands or help for one command\n\nUSAGE:\n    [command]\n")]
     [InlineData("help -h", "NAME:\n    - Shows a list of commands or help for one command\n\nUSAGE:\n    [command]\n")]
-    [InlineData("help -x", "Incorrect Usage.\n\nNAME:\n    - Shows a list of commands or help for one command\n\nUSAGE:\n    [command]\n")]
     [InlineData("group help help", "NAME:\n   etcdctl group help - Shows a list of commands or help for one command\n\nUSAGE:\n   etcdctl group help [command]\n")]
     public async Task Help_has_the_upstream_forms(string line, string text)
     {

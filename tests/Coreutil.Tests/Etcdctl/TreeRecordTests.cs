@@ -20,7 +20,7 @@ public sealed class TreeRecordTests
             7));
         var output = new StringWriter { NewLine = "\n" };
 
-        await DumpCommand.WriteAsync(_keys, output, ["/"], hasDeadlines: false, progress: null, CancellationToken.None);
+        await DumpCommand.WriteAsync(_keys, output, ["/"], progress: null, CancellationToken.None);
 
         Assert.Equal(
             """

@@ -77,13 +77,46 @@ public sealed class CommandTests : Etcdctl3Bench
         Assert.Equal((0, 0, ""), (all.Code, complete.Code, complete.Error));
     }
 
+    [Theory]
+    [InlineData("v2")]
+    [InlineData("v3")]
+    public async Task A_dump_has_deadlines_and_is_refused_without_its_last_line(string api)
+    {
+        await StartAsync();
+        string etcdctl = $"etcdctl --no-sync --timeout 1m --total-timeout 1m --etcd-api {api}";
+        await RunAsync(Own, $"{etcdctl} set /lock me --ttl 600");
+        string dump = (await RunAsync(Own, $"{etcdctl} dump")).Output;
+        await CtlAsync(Own, "del /lock");
+
+        var cut = await RunAsync(Own, $"{etcdctl} load", dump[..(dump.TrimEnd().LastIndexOf('\n') + 1)]);
+
+        Assert.Contains("\"expiration\":", dump, StringComparison.Ordinal);
+        AssertFails(cut, 1, "is cut off");
+        Assert.Equal("", await CtlAsync(Own, "get /lock"));
+    }
+
+    [Theory]
+    [InlineData("get")]
+    [InlineData("watch")]
+    public async Task A_command_that_only_prints_fails_with_an_unknown_format(string command)
+    {
+        await StartAsync();
+        await CtlAsync(Own, "put /a 1");
+
+        var run = await RunAsync(Own, $"etcdctl --no-sync --timeout 1m --total-timeout 1m -o jsno {command} /a");
+
+        Assert.Equal(new(1, "", "Unsupported output format: jsno\n"), run);
+    }
+
     [Fact]
     public async Task A_load_keeps_a_key_that_has_the_name_of_a_directory()
     {
         await StartAsync();
         const string Dump = """
-            {"key":"/routes/","value":"init","ttl":600}
+            {"dump":2,"authentication":false}
+            {"key":"/routes/","value":"init","ttl":600,"expiration":"2200-01-01T00:00:00Z"}
             {"key":"/routes/1","value":"one"}
+            {"end":true,"records":2}
             """;
 
         Assert.Equal(new(0, "", ""), await RunAsync(Own, "etcdctl --no-sync --etcd-api v2 load", Dump));

@@ -8,7 +8,7 @@ internal abstract record DumpLine
     public abstract string ToJson();
 }
 
-/// <summary>The first and the last line of <c>dump --checked</c>. The first one tells <c>load</c> that it must find the last one.</summary>
+/// <summary>The first and the last line of a dump. The first one tells <c>load</c> that it must find the last one.</summary>
 internal abstract record DumpMark : DumpLine
 {
     private const int Format = 2;

@@ -5,6 +5,7 @@ internal static class EtcdctlExit
 {
     public const int BadArguments = 1;
     public const int BadConnection = 2;
+    public const int UnknownCommand = 3;
     public const int ServerError = 4;
     public const int ClusterNotHealthy = 5;
 

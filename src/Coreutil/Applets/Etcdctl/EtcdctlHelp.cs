@@ -18,10 +18,10 @@ internal sealed class EtcdctlHelp(
     private static readonly string[] _helpCommandRow = [Indent + "help, h", "Shows a list of commands or help for one command"];
 
     public CommandLineReading IncorrectUsage(ImmutableArray<Command> path, GoFlagResult.Refused refused) =>
-        handOver.Try(path, refused.FlagName) ?? Refuse(path, refused.Message, refused.FlagName, "Incorrect Usage.\n\n" + Text(path));
+        handOver.Try(path, refused.FlagName) ?? RefuseUsage(path, ReasonOf(refused), refused.FlagName, Text(path));
 
     public CommandLineReading NoTopic(ImmutableArray<Command> path, string topic) =>
-        handOver.Try(path, flag: null) ?? Refuse(path, $"unknown command '{topic}'", topic, $"No help topic for '{topic}'\n");
+        handOver.Try(path, flag: null) ?? RefuseCommand(path, topic);
 
     public CommandLineReading Show(ImmutableArray<Command> path) => Show(path, Text(path));
 
@@ -38,7 +38,7 @@ internal sealed class EtcdctlHelp(
     public CommandLineReading ShowHelpCommand(ImmutableArray<Command> path) => Say(HelpCommandText(path));
 
     public CommandLineReading IncorrectHelp(ImmutableArray<Command> path, string reason) =>
-        Refuse(path, reason, word: null, "Incorrect Usage.\n\n" + HelpCommandText(path));
+        RefuseUsage(path, reason, word: null, HelpCommandText(path));
 
     private CommandLineReading.Answered Show(ImmutableArray<Command> path, string upstreamText)
     {
@@ -147,26 +147,30 @@ internal sealed class EtcdctlHelp(
         };
     }
 
-    /// <summary>
-    /// Answers a usage error like upstream etcdctl, with a text on stdout and exit code 0. With --strict it writes the reason on stderr and fails.
-    /// A terminal always gets the reason.
-    /// </summary>
-    private CommandLineReading.Answered Refuse(ImmutableArray<Command> path, string reason, string? word, string upstreamText)
+    /// <summary>A negative number as a value looks like a flag.</summary>
+    private static string ReasonOf(GoFlagResult.Refused refused) => refused.FlagName is [>= '0' and <= '9', ..]
+        ? $"{refused.Message}: write -- before the key if the value begins with a dash"
+        : refused.Message;
+
+    /// <summary>Like upstream etcdctl, it also prints the help on stdout, except with --strict or on a terminal.</summary>
+    private CommandLineReading.Answered RefuseUsage(ImmutableArray<Command> path, string reason, string? word, string help)
     {
         if (!isStrict && (context.OutTerminal is null || context.ErrorTerminal is null))
         {
-            context.Out.Write(upstreamText);
+            context.Out.Write($"Incorrect Usage.\n\n{help}");
         }
 
-        if (context.ErrorTerminal is { } terminal)
-        {
-            context.Error.Write(CommandLineStyle.Misuse(terminal, path, reason, word));
-        }
-        else if (isStrict)
-        {
-            context.Error.WriteLine($"{programName}: {reason}");
-        }
-
-        return new CommandLineReading.Answered(isStrict ? ExitCode.Failure : ExitCode.Success);
+        Complain(path, reason, word, $"{programName}: {reason}");
+        return new CommandLineReading.Answered(EtcdctlExit.BadArguments);
     }
+
+    private CommandLineReading.Answered RefuseCommand(ImmutableArray<Command> path, string name)
+    {
+        string reason = $"unknown command '{name}'";
+        Complain(path, reason, name, isStrict ? $"{programName}: {reason}" : $"No help topic for '{name}'");
+        return new CommandLineReading.Answered(isStrict ? EtcdctlExit.BadArguments : EtcdctlExit.UnknownCommand);
+    }
+
+    private void Complain(ImmutableArray<Command> path, string reason, string? word, string lineForPipe) => context.Error.Write(
+        context.ErrorTerminal is { } terminal ? CommandLineStyle.Misuse(terminal, path, reason, word) : $"{lineForPipe}\n");
 }

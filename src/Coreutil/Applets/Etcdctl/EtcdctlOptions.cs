@@ -42,7 +42,7 @@ internal sealed class EtcdctlOptions
     /// <summary>An addition of coreutil. The upstream form of the help omits it.</summary>
     public Option<bool> Strict { get; } = new("--strict")
     {
-        Description = "usage errors and unknown commands exit with 1 and speak on stderr; cluster-health wants every member; -o json holds for ls and directories, too",
+        Description = "wrong calls exit with 1 and print no help; cluster-health wants every member; -o json holds for ls and directories",
         Hidden = true,
     };
 

@@ -5,8 +5,8 @@ using Coreutil.Core.CommandLine;
 namespace Coreutil.Applets.Etcdctl;
 
 /// <summary>
-/// The command line of upstream etcdctl 2. Go's flags may stand before and after the words. Usage errors and unknown commands are reported on stdout with exit
-/// code 0. The HelpName of an option is the default that the help shows. The HelpName of an argument is its text in the usage line.
+/// The command line of upstream etcdctl 2. Go's flags may stand before and after the words. A wrong call fails as in etcdctl 3.4.
+/// The HelpName of an option is the default that the help shows. The HelpName of an argument is its text in the usage line.
 /// </summary>
 /// <param name="programName">The name in the first line of the help.</param>
 /// <param name="version">The version in the help and in the output of <c>--version</c>.</param>

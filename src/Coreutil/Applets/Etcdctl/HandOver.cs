@@ -6,8 +6,8 @@ using Coreutil.Core.CommandLine;
 namespace Coreutil.Applets.Etcdctl;
 
 /// <summary>
-/// Gives etcdctl3 a call that etcdctl has refused, if it has a command or a flag of etcdctl 3. etcdctl 2 exits with 0 after a usage error,
-/// so a job with <c>snapshot save</c> would report a backup that it has not made.
+/// Gives etcdctl3 a call that etcdctl has refused, if it has a command or a flag of etcdctl 3. Both have the same name upstream,
+/// so a job with <c>snapshot save</c> finds this one.
 /// </summary>
 internal sealed class HandOver(AppletContext context, IReadOnlyList<string> arguments)
 {

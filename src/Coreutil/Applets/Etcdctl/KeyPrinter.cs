@@ -11,7 +11,15 @@ internal sealed class KeyPrinter(AppletContext context, string format)
     public const string Simple = "simple";
     public const string Json = "json";
 
+    private const string ExtendedForm = "extended";
+
     public AppletContext Context => context;
+
+    private string Unsupported => $"Unsupported output format: {format}";
+
+    /// <summary>Refuses an unknown format for a command whose output is its only work.</summary>
+    public KeyPrinter DemandFormat() =>
+        format is Simple or ExtendedForm or Json ? this : throw EtcdctlFailure.BadArguments(Unsupported);
 
     /// <summary>Prints the response. An unknown format is not a failure, because the request has succeeded.</summary>
     public void Print(KeyResponse response)
@@ -23,14 +31,14 @@ internal sealed class KeyPrinter(AppletContext context, string format)
                     ? $"PrevNode.Value: {response.Event.PrevNode?.Value}"
                     : response.Node.Value);
                 break;
-            case "extended":
+            case ExtendedForm:
                 context.Out.Write(Extended(response));
                 break;
             case Json:
                 context.Out.WriteLine(JsonOf(response.Event));
                 break;
             default:
-                context.Error.WriteLine($"Unsupported output format: {format}");
+                context.Error.WriteLine(Unsupported);
                 break;
         }
     }

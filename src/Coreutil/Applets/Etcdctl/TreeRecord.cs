@@ -22,7 +22,7 @@ internal sealed record TreeRecord(string Key, string? Value, TimeSpan? Ttl) : Du
     /// <summary>The first field of the line that means nothing, such as a misspelt "ttl".</summary>
     public string? UnknownField { get; init; }
 
-    /// <summary>The deadline by the clock of the source. Only <c>dump --checked</c> writes it.</summary>
+    /// <summary>The deadline by the clock of the source. A dump in format 1 lacks it.</summary>
     public DateTimeOffset? Expiration { get; init; }
 
     /// <summary>The TTL for a write at this time. It is never longer than at the dump, even if this machine's clock is behind.</summary>

@@ -69,7 +69,7 @@ public sealed class RealImportTests : IDisposable
         await PostAsync(root, values[..30]);
         await ProtectAsync(root);
 
-        var dump = await ProgramRun.OfAsync($"etcdctl --no-sync --endpoint {old.Url} -u root:secret dump --checked");
+        var dump = await ProgramRun.OfAsync($"etcdctl --no-sync --endpoint {old.Url} -u root:secret dump");
         await File.WriteAllTextAsync($"{_directory}/dump", dump.Output, Cancel);
         await using var server = await EtcdServerTests.StartAsync($"{_directory}/data", isForced: false, out var url);
         var load = await ProgramRun.OfAsync($"etcdctl --no-sync --endpoint {url} load {_directory}/dump");

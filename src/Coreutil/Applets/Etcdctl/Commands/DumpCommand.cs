@@ -14,20 +14,16 @@ internal static class DumpCommand
     {
         var words = EtcdctlSession.Words("[key...]");
         var command = new Command("dump", "write a tree to stdout as JSON lines, with what is left of TTLs; hidden keys are dumped where they are named") { words };
-        var check = new Option<bool>("--checked") { Description = "add deadlines and an end mark, so that load notices expiry and a cut" };
-        command.Options.Add(check);
+        command.Options.Add(new Option<bool>("--checked") { Description = "ignored, because each dump has deadlines and an end mark" });
         command.Hidden = true;
         command.SetAction((parsed, cancel) => session.OnTreeAsync(
-            parsed,
-            (client, unlimited) => RunAsync(client, session.Context, parsed.GetRequiredValue(words), parsed.GetValue(check), unlimited),
-            cancel));
+            parsed, (client, unlimited) => RunAsync(client, session.Context, parsed.GetRequiredValue(words), unlimited), cancel));
         return command;
     }
 
     /// <summary>Returns the number of records.</summary>
     internal static async Task<long> WriteAsync(
-        IKeysApi keys, TextWriter output, string[] roots, bool hasDeadlines, ProgressLine? progress, CancellationToken cancel,
-        DumpGaps? gaps = null)
+        IKeysApi keys, TextWriter output, string[] roots, ProgressLine? progress, CancellationToken cancel, DumpGaps? gaps = null)
     {
         long count = 0;
         foreach (string root in roots)
@@ -42,7 +38,7 @@ internal static class DumpCommand
 
             foreach (var record in TreeRecord.Of((await reading).Node))
             {
-                await output.WriteLineAsync((hasDeadlines ? record : record with { Expiration = null }).ToJson().AsMemory(), cancel);
+                await output.WriteLineAsync(record.ToJson().AsMemory(), cancel);
                 gaps?.Note(record);
                 count++;
             }
@@ -51,22 +47,15 @@ internal static class DumpCommand
         return count;
     }
 
-    private static async Task<int> RunAsync(
-        EtcdctlClient client, AppletContext context, string[] named, bool isChecked, CancellationToken cancel)
+    private static async Task<int> RunAsync(EtcdctlClient client, AppletContext context, string[] named, CancellationToken cancel)
     {
         bool isProtected = await client.IsAuthenticationOnAsync(cancel);
-        if (isChecked)
-        {
-            await context.Out.WriteLineAsync(new DumpMark.Start(isProtected).ToJson());
-        }
+        await context.Out.WriteLineAsync(new DumpMark.Start(isProtected).ToJson());
 
         string[] roots = named.Length > 0 ? named : ["/"];
         var gaps = await DumpGaps.BeginAsync(client, cancel);
-        long count = await WriteAsync(client.Keys, context.Out, roots, isChecked, context.Progress, cancel, gaps);
-        if (isChecked)
-        {
-            await context.Out.WriteLineAsync(new DumpMark.End(count).ToJson());
-        }
+        long count = await WriteAsync(client.Keys, context.Out, roots, context.Progress, cancel, gaps);
+        await context.Out.WriteLineAsync(new DumpMark.End(count).ToJson());
 
         foreach (string warning in await gaps.FindAsync(roots, cancel))
         {

@@ -22,7 +22,7 @@ internal static class GetCommand
                 throw EtcdctlFailure.BadArguments($"{found.Node.Key}: is a directory");
             }
 
-            session.Printer(parsed).Print(found);
+            session.Printer(parsed).DemandFormat().Print(found);
         });
     }
 

@@ -82,7 +82,7 @@ internal static class LoadCommand
             await ReportAsync(writer, context.Error);
         }
 
-        if (dump.Warning is { } warning)
+        foreach (string warning in dump.Warnings)
         {
             await context.Error.WriteLineAsync($"etcdctl: warning: {warning}");
         }

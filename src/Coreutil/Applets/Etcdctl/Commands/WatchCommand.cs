@@ -17,7 +17,7 @@ internal static class WatchCommand
         {
             string key = EtcdctlSession.Key(parsed.GetRequiredValue(words));
             var request = new Request(key, parsed.GetValue(recursive), parsed.GetValue(forever), FirstIndex(parsed.GetValue(after)));
-            return RunAsync(keys, session.Printer(parsed), request, cancel);
+            return RunAsync(keys, session.Printer(parsed).DemandFormat(), request, cancel);
         });
     }
 
