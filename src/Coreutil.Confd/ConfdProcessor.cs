@@ -118,6 +118,8 @@ public sealed class ConfdProcessor : IDisposable
         var interval = _settings.WatchdogInterval;
         using var watchdog = interval.TotalMilliseconds >= 1 ? new PeriodicTimer(interval, _time) : null;
         _ = FeedAsync(watchdog);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var renewing = backend.KeepLoginAsync(ending.Token);
         try
         {
             await (_settings.IsWatching ? WatchAsync(batch, backend, status, cancel) : RepeatAsync(batch, status, cancel));
@@ -125,6 +127,8 @@ public sealed class ConfdProcessor : IDisposable
         finally
         {
             status.RemoveMetricsFile();
+            await ending.CancelAsync();
+            await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

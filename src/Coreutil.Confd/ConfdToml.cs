@@ -16,7 +16,7 @@ public sealed class ConfdToml
         "client_cakeys", "client_cert", "client_key", "client_insecure", "basic_auth", "username", "password", "auth_token", "auth_type", "app_id",
         "user_id", "role_id", "secret_id", "path", "table", "separator", "file", "filter", "secret_keyring", "keepstagefile", "onetime", "role",
         "debug", "quiet", "verbose", "wait", "command_timeout", "wait_for_keys", "status_file", "metrics_address", "etcd_api",
-        "metrics_file");
+        "metrics_file", "allow_unlisted");
 
     private static readonly FrozenSet<string> _keysOfVault = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase, "auth_token", "auth_type", "app_id", "user_id", "role_id", "secret_id", "path");

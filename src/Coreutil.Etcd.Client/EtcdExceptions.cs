@@ -71,6 +71,9 @@ public sealed class EtcdProtocolException(string message, Exception? inner = nul
 {
     /// <summary>The server does not know the path. It has not carried out the request.</summary>
     public bool IsUnknownPath { get; init; }
+
+    /// <summary>The status of a refusal. 0 for any other answer.</summary>
+    public HttpStatusCode Status { get; init; }
 }
 
 /// <summary>The members or auth API refused a request. Its errors have only a message, without a code and an index.</summary>

@@ -197,7 +197,7 @@ public sealed class KeysApi(EtcdHttpClient http, string prefix = "/v2/keys") : I
         // The port of a member refuses some requests before the API sees them, and so does a proxy.
         throw reply.Status == (int)HttpStatusCode.NotFound
             ? NotTheApi(reply, null)
-            : new EtcdProtocolException(EtcdHttpClient.DescribeRefusal(reply));
+            : new EtcdProtocolException(EtcdHttpClient.DescribeRefusal(reply)) { Status = (HttpStatusCode)reply.Status };
     }
 
     private static EtcdProtocolException NotTheApi(EtcdReply reply, Exception? inner) =>

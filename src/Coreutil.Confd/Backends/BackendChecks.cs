@@ -11,8 +11,36 @@ internal static class BackendChecks
     private static readonly ImmutableArray<string> _unreadConsulVariables =
     [
         "CONSUL_HTTP_AUTH", "CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY", "CONSUL_TLS_SERVER_NAME",
-        "CONSUL_NAMESPACE", "CONSUL_PARTITION",
     ];
+
+    /// <summary>
+    /// Returns the error for a variable that chooses other keys than confd would read, or null. Upstream confd ignores them, but a
+    /// warning would come with the wrong values.
+    /// </summary>
+    public static string? FindUnreadSource(ConfdSettings settings)
+    {
+        const string Part = "confd reads only the default one, so unset it if that is meant";
+        const string Address = "give the address with -node, or as nodes in confd.toml";
+        (string Backend, string Variable, Func<string, bool> ChoosesOther, string Advice)[] variables =
+        [
+            ("vault", "VAULT_NAMESPACE", value => value.Trim('/') is not ("" or "root"), Part),
+            ("vault", "VAULT_ADDR", NamesOtherHost, Address),
+            ("consul", "CONSUL_NAMESPACE", value => value != "default", Part),
+            ("consul", "CONSUL_PARTITION", value => value != "default", Part),
+            ("consul", "CONSUL_HTTP_ADDR", NamesOtherHost, Address),
+        ];
+        return variables.Where(one => one.Backend == settings.Backend)
+            .Where(one => settings.Environment.GetValueOrDefault(one.Variable) is { Length: > 0 } value && one.ChoosesOther(value))
+            .Select(one => $"{one.Variable} is not supported by this confd: {one.Advice}")
+            .FirstOrDefault();
+
+        bool NamesOtherHost(string address)
+        {
+            string text = SchemeOf(address) is null ? $"http://{address}" : address;
+            bool isLocal = Uri.TryCreate(text, UriKind.Absolute, out var url) && (url.IsLoopback || url.Scheme == "unix");
+            return !isLocal && settings is { Nodes.IsEmpty: true, ServiceRecord: "" };
+        }
+    }
 
     /// <summary>The settings that the backend cannot honour. The fork's form refuses them, and upstream's form warns.</summary>
     public static IEnumerable<string> Unhonoured(ConfdSettings settings)
@@ -50,8 +78,6 @@ internal static class BackendChecks
         [
             (isVault && settings.Nodes.IsEmpty, "VAULT_ADDR", "give the address with -node"),
             (isVault && settings.CertificateAuthorities is null, "VAULT_CACERT", "give the file with -client-ca-keys"),
-            (isVault, "VAULT_NAMESPACE", "it reads the root namespace"),
-            (isSsm, "AWS_WEB_IDENTITY_TOKEN_FILE", "it takes the keys of the variables, a profile, the task or the instance"),
         ];
         foreach (var unread in variables.Where(one => one.Applies && settings.Environment.GetValueOrDefault(one.Variable) is [_, ..]))
         {
@@ -61,6 +87,11 @@ internal static class BackendChecks
         if (isSsm && !settings.Nodes.IsEmpty)
         {
             yield return "-node has no effect on the backend ssm: set AWS_ENDPOINT_URL_SSM for another endpoint than that of the region";
+        }
+
+        if (settings.AllowsUnlisted && !isVault && !isSsm)
+        {
+            yield return "-allow-unlisted has no effect, because it belongs to the backends vault and ssm";
         }
 
         if ((isVault || isSsm) && settings is { IsWatching: true, IsOneTime: false })
@@ -99,6 +130,11 @@ internal static class BackendChecks
 
     private static void Check(ConfdSettings settings, Action<string> warn)
     {
+        if (FindUnreadSource(settings) is { } unread)
+        {
+            throw new ConfdException(unread);
+        }
+
         switch (settings.Backend)
         {
             case "file" when settings.IsForkForm && settings.Files.IsEmpty:

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
 using Coreutil.Confd.Backends.Remote;
@@ -49,6 +50,11 @@ internal static class BackendFactory
 
     private static void ReportUnhonoured(ConfdSettings settings, ILogger log)
     {
+        if (BackendChecks.FindUnreadSource(settings) is { } unread)
+        {
+            throw new ConfdException(unread);
+        }
+
         foreach (string setting in BackendChecks.Unhonoured(settings))
         {
             log.Warn(settings.IsForkForm ? throw new ConfdException(setting) : setting);
@@ -66,6 +72,23 @@ internal static class BackendFactory
     }
 
     private static IBackend Create(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
+    {
+        var backend = CreateUnguarded(settings, nodes, log, time);
+
+        // A store of secrets guards its credentials itself, while it is one read's turn.
+        if (backend is SecretBackend or EnvironmentBackend or FileBackend)
+        {
+            return backend;
+        }
+
+        string? tokenFile = settings.Backend == "consul" ? settings.Environment.GetValueOrDefault(ConsulToken.FileVariable) : null;
+        return new GuardedBackend(backend, RefusalsOf(time, tokenFile, settings.ClientCertificate), time);
+    }
+
+    private static RefusedCredentials RefusalsOf(TimeProvider time, params string?[] files) =>
+        new([.. files.OfType<string>().Where(file => file.Length > 0)], time);
+
+    private static IBackend CreateUnguarded(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
     {
         switch (settings.Backend)
         {
@@ -101,24 +124,34 @@ internal static class BackendFactory
         var login = new VaultLogin(settings);
         var mask = new SecretMask();
         var options = OptionsOf(settings, log, [.. nodes.Select(node => Endpoint(node, settings.Scheme))], username: null);
-        var client = new VaultClient(new HttpNodes("vault", options, time), login, mask);
-        return new(new VaultStore(client, mask, WarnOnce(log)), mask, settings.Interval, time);
+        var client = new VaultClient(new HttpNodes("vault", options, time), login, mask, time);
+        string? fileOfLogin = settings.Vault.AuthType switch
+        {
+            "kubernetes" => settings.Vault.ServiceAccountFile,
+            "cert" => settings.ClientCertificate,
+            _ => null,
+        };
+        var store = new VaultStore(client, settings.AllowsUnlisted, mask, WarnOnce(log), time);
+        return new(store, RefusalsOf(time, fileOfLogin), mask, settings.Interval, time);
     }
 
     private static SecretBackend CreateSsm(ConfdSettings settings, ILogger log, TimeProvider time)
     {
-        var mask = new SecretMask();
-        var client = new SsmClient(new AwsEnvironment(settings.Environment), mask, time);
-        return new(new SsmStore(client, mask, WarnOnce(log)), mask, settings.Interval, time);
+        var (environment, mask, warn) = (new AwsEnvironment(settings.Environment), new SecretMask(), WarnOnce(log));
+        var profiles = new AwsProfiles(environment);
+        AwsSdk.Prepare(environment, profiles);
+        var client = new SsmClient(new AwsSources(environment, profiles, mask, warn), mask, log.CredentialsChosen, time);
+        var refused = RefusalsOf(time, environment.CredentialsFile, environment.ConfigFile, environment[AwsEnvironment.TokenFileVariable]);
+        return new(new SsmStore(client, settings.AllowsUnlisted, mask, warn), refused, mask, settings.Interval, time);
     }
 
-    /// <summary>A store of secrets is read again at each interval, one read at a time.</summary>
+    /// <summary>A store of secrets is read again at each interval.</summary>
     private static Action<string> WarnOnce(ILogger log)
     {
-        var told = new HashSet<string>(StringComparer.Ordinal);
+        var told = new ConcurrentDictionary<string, bool>(StringComparer.Ordinal);
         return warning =>
         {
-            if (told.Add(warning))
+            if (told.TryAdd(warning, true))
             {
                 log.Warn(warning);
             }

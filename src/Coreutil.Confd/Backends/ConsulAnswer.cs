@@ -19,6 +19,9 @@ internal sealed record ConsulAnswer
     /// <summary>The text of an answer with the status 403. Null for any other.</summary>
     public string? Refusal { get; init; }
 
+    /// <summary>The refusal concerns the token itself, and not its rights.</summary>
+    public bool IsTokenUnknown { get; init; }
+
     /// <summary>Reads the body of an answer. Null if it is no list of keys.</summary>
     public static ImmutableArray<KeyValuePair<string, string>>? ReadPairs(byte[] body)
     {

@@ -94,13 +94,14 @@ internal sealed class ConsulBackend(ConsulNodes nodes, TimeProvider time, Action
         {
             string query = index == 0 ? "?recurse" : string.Create(CultureInfo.InvariantCulture, $"?recurse&index={index}&wait=5m");
             var answer = await nodes.AskAsync(PathOf(prefix) + query, index == 0 ? _patience : _longestPoll, cancel);
+            string reasonToPoll = $"consul: {answer.Refusal ?? "the answer lacks the header X-Consul-Index"}";
             return answer.Index is { } next
                 ? (Math.Max(1, next), new BackendChange(Key: null))
-                : (null, BackendChange.Polled($"consul: {answer.Refusal ?? "the answer lacks the header X-Consul-Index"}"));
+                : (null, BackendChange.Polled(reasonToPoll) with { RefusesCredentials = answer.IsTokenUnknown });
         }
         catch (ConfdException unreachable)
         {
-            return (null, new BackendChange(null, unreachable.Message));
+            return (null, new BackendChange(null, unreachable.Message) { RefusesCredentials = unreachable.Refusal is not null });
         }
     }
 
@@ -109,7 +110,7 @@ internal sealed class ConsulBackend(ConsulNodes nodes, TimeProvider time, Action
         var answer = await nodes.AskAsync(PathOf(key) + "?recurse", _patience, cancel);
         if (answer.Refusal is { } refusal)
         {
-            throw new ConfdException(refusal) { MayPass = true };
+            throw new ConfdException(refusal) { MayPass = true, Refusal = answer.IsTokenUnknown ? CredentialRefusal.Uncounted : null };
         }
 
         if (answer.IsFiltered && !HasValues(answer, key))

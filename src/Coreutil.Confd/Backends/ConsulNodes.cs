@@ -54,9 +54,15 @@ internal sealed class ConsulNodes(EtcdClientOptions options, ConsulToken token, 
             var start = reply.Body.AsSpan(0, Math.Min(reply.Body.Length, LongestReason));
             string reason = Encoding.UTF8.GetString(start).TrimEnd().ReplaceLineEndings(" ");
             string refusal = $"Unexpected response code: {(int)reply.Status} ({reason})";
-            return reply.Status == HttpStatusCode.Forbidden
-                ? new ConsulAnswer { Refusal = $"{refusal} from {reply.Node}, asked {token.Origin}" }
-                : throw new ConfdException(refusal);
+            if (reply.Status != HttpStatusCode.Forbidden)
+            {
+                // Only a proxy with a password answers 401.
+                bool isLoginRefused = reply.Status == HttpStatusCode.Unauthorized;
+                throw new ConfdException(refusal) { Refusal = isLoginRefused ? CredentialRefusal.Uncounted : null };
+            }
+
+            bool isTokenUnknown = reason.Contains("ACL not found", StringComparison.Ordinal);
+            return new ConsulAnswer { Refusal = $"{refusal} from {reply.Node}, asked {token.Origin}", IsTokenUnknown = isTokenUnknown };
         }
 
         var answer = new ConsulAnswer

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Coreutil.Confd.Settings;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
@@ -9,22 +9,17 @@ namespace Coreutil.Confd.Backends;
 /// <summary>Reads etcd's v2 keys. As in upstream confd, a missing key makes the whole resource fail (confd.md §8).</summary>
 internal sealed class EtcdBackend(IKeysApi keys, TimeProvider time, IDisposable? connection = null) : IBackend
 {
+    private readonly Throttling _throttling = new(time);
+
     public async Task<IReadOnlyList<KeyValuePair<string, string>>> GetValuesAsync(KeyRequest request, CancellationToken cancel)
     {
         var pairs = new List<KeyValuePair<string, string>>();
-        try
+        foreach (string key in request.Keys)
         {
-            foreach (string key in request.Keys)
+            if (await _throttling.RepeatAsync(() => FindAsync(key, request.MayBeMissing, cancel), cancel) is { } node)
             {
-                await AddAsync(key, request.MayBeMissing, pairs, cancel);
+                Collect(node, pairs);
             }
-        }
-        catch (Exception refused) when (refused is EtcdException or EtcdUnavailableException or EtcdProtocolException)
-        {
-            throw new ConfdException(refused.Message, refused)
-            {
-                MayPass = refused is EtcdUnavailableException or EtcdException { Error.Code: EtcdErrorCode.KeyNotFound },
-            };
         }
 
         return pairs;
@@ -42,7 +37,7 @@ internal sealed class EtcdBackend(IKeysApi keys, TimeProvider time, IDisposable?
 
                 // A role may read the keys of a resource, but not their common directory.
                 KeyChange.Interrupted { Cause: EtcdException { Error.Code: EtcdErrorCode.Unauthorized } refusal } =>
-                    [BackendChange.Polled(refusal.Message)],
+                    [BackendChange.Polled(refusal.Message) with { RefusesCredentials = EtcdFailure.RefusesLogin(refusal) }],
                 KeyChange.Interrupted interrupted => [new BackendChange(null, interrupted.Cause.Message)],
                 _ => [new BackendChange(Key: null)],
             };
@@ -55,16 +50,20 @@ internal sealed class EtcdBackend(IKeysApi keys, TimeProvider time, IDisposable?
 
     public void Dispose() => connection?.Dispose();
 
-    private async Task AddAsync(string key, bool mayBeMissing, List<KeyValuePair<string, string>> pairs, CancellationToken cancel)
+    private async Task<KeyNode?> FindAsync(string key, bool mayBeMissing, CancellationToken cancel)
     {
         try
         {
-            Collect(await ListAsync(key, cancel), pairs);
+            return await ListAsync(key, cancel);
         }
         catch (EtcdException missing) when (mayBeMissing && missing.Error.Code == EtcdErrorCode.KeyNotFound)
         {
             // The key is optional. The template gets no data for it and uses its defaults.
-            return;
+            return null;
+        }
+        catch (Exception refused) when (refused is EtcdException or EtcdUnavailableException or EtcdProtocolException)
+        {
+            throw EtcdFailure.Of(refused.Message, refused);
         }
     }
 

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Coreutil.Confd.Settings;
+using Coreutil.Confd.Backends.Remote;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
@@ -15,23 +15,29 @@ internal sealed class EtcdV3Backend : IBackend
     private readonly TimeProvider _time;
     private readonly Gateway _gateway;
     private readonly GuardedKeys _watched;
+    private readonly Throttling _throttling;
 
     public EtcdV3Backend(EtcdHttpClient http, TimeProvider time, Action<string>? onSilence = null)
     {
-        (_http, _time, _gateway) = (http, time, new(http));
+        (_http, _time, _gateway, _throttling) = (http, time, new(http), new(time));
         _watched = new(new GatewayKeys(_gateway, time) { WatchesHiddenKeys = true }, http.Choice, GuardedKeys.UsualLimit, time, onSilence);
     }
 
     public async Task<IReadOnlyList<KeyValuePair<string, string>>> GetValuesAsync(KeyRequest request, CancellationToken cancel)
     {
-        try
+        var found = await _throttling.RepeatAsync(ReadOnceAsync, cancel);
+        return [.. found.Select(key => KeyValuePair.Create(GoText.FromBytes(RawText.Encode(key.Key)), GoText.FromBytes(key.Value.Span)))];
+
+        async Task<ImmutableArray<StoredKey>> ReadOnceAsync()
         {
-            var found = await ReadAsync([.. request.Keys.SelectMany(RangesOf)], cancel);
-            return [.. found.Select(key => KeyValuePair.Create(GoText.FromBytes(RawText.Encode(key.Key)), GoText.FromBytes(key.Value.Span)))];
-        }
-        catch (Exception refused) when (refused is EtcdApiException or EtcdUnavailableException or EtcdProtocolException)
-        {
-            throw new ConfdException($"etcdv3: {refused.Message}", refused) { MayPass = refused is EtcdUnavailableException };
+            try
+            {
+                return await ReadAsync([.. request.Keys.SelectMany(RangesOf)], cancel);
+            }
+            catch (Exception refused) when (refused is EtcdApiException or EtcdUnavailableException or EtcdProtocolException)
+            {
+                throw EtcdFailure.Of($"etcdv3: {refused.Message}", refused);
+            }
         }
     }
 

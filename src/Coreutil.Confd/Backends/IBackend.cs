@@ -16,6 +16,9 @@ internal interface IBackend : IDisposable
     /// </summary>
     IAsyncEnumerable<BackendChange> WatchAsync(string prefix, CancellationToken cancel);
 
+    /// <summary>Keeps the login valid between two reads. It may run until it is cancelled.</summary>
+    Task KeepLoginAsync(CancellationToken cancel) => Task.CompletedTask;
+
     /// <summary>Returns the message without the secrets that this backend has seen.</summary>
     string HideSecrets(string message) => message;
 }
@@ -34,6 +37,9 @@ internal sealed record BackendChange(string? Key, string? Failure = null)
 {
     /// <summary>Why the server reports no changes although it answers. Null if it does report them.</summary>
     public string? ReasonToPoll { get; private init; }
+
+    /// <summary>The reason is that the server has refused the credentials.</summary>
+    public bool RefusesCredentials { get; init; }
 
     /// <summary>Anything may have changed. The watch repeats this within five seconds, for as long as the reason lasts.</summary>
     public static BackendChange Polled(string reason) => new(Key: null) { ReasonToPoll = reason };

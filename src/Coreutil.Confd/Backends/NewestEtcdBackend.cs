@@ -45,7 +45,7 @@ internal sealed class NewestEtcdBackend(EtcdHttpClient http, IBackend v3, IBacke
         }
         catch (Exception refused) when (refused is EtcdApiException or EtcdUnavailableException or EtcdProtocolException)
         {
-            throw new ConfdException(refused.Message, refused) { MayPass = refused is EtcdUnavailableException };
+            throw EtcdFailure.Of(refused.Message, refused);
         }
     }
 

@@ -35,7 +35,11 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
         }
         catch (Exception failure) when (IsFailure(failure) || (failure is OperationCanceledException && !cancel.IsCancellationRequested))
         {
-            throw new ConfdException($"redis: {Describe(failure)}", failure) { MayPass = failure is not RedisException };
+            throw new ConfdException($"redis: {Describe(failure)}", failure)
+            {
+                MayPass = failure is not RedisException,
+                Refusal = failure is RedisException { IsLoginRefused: true } ? CredentialRefusal.Uncounted : null,
+            };
         }
     }
 
@@ -48,7 +52,7 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
         var pause = _firstPause;
         while (true)
         {
-            var (connection, failure, isRefused) = await TrySubscribeAsync(cancel);
+            var (connection, failure, isRefused, isLoginRefused) = await TrySubscribeAsync(cancel);
             if (isRefused && failure is not null)
             {
                 for (int look = 0; look < LooksAfterRefusal; look++)
@@ -73,7 +77,7 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
                 }
             }
 
-            yield return new BackendChange(null, failure);
+            yield return new BackendChange(null, failure) { RefusesCredentials = isLoginRefused };
             await Task.Delay(pause, time, cancel);
             pause = pause + pause < _longestPause ? pause + pause : _longestPause;
         }
@@ -90,7 +94,8 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
         failure is OperationCanceledException { InnerException: not RedisException } ? "no answer in time" : failure.Message;
 
     /// <summary>A refusal need not concern the keys, because ACLs limit channels and commands apart from them.</summary>
-    private async Task<(RedisConnection? Connection, string? Failure, bool IsRefused)> TrySubscribeAsync(CancellationToken cancel)
+    private async Task<(RedisConnection? Connection, string? Failure, bool IsRefused, bool IsLoginRefused)> TrySubscribeAsync(
+        CancellationToken cancel)
     {
         using var late = new CancellationTokenSource(_patience, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
@@ -99,14 +104,14 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
         {
             connection = await nodes.ConnectAsync(limit.Token);
             await connection.AskAsync(limit.Token, "PSUBSCRIBE", "__keyevent@*__:*");
-            return (connection, null, false);
+            return (connection, null, false, false);
         }
         catch (Exception failure) when (IsFailure(failure) || failure is OperationCanceledException)
         {
             connection?.Dispose();
             cancel.ThrowIfCancellationRequested();
             bool isRefused = connection is not null && failure is RedisException { Code: RedisException.NoPermission or "ERR" };
-            return (null, $"redis: {Describe(failure)}", isRefused);
+            return (null, $"redis: {Describe(failure)}", isRefused, failure is RedisException { IsLoginRefused: true });
         }
     }
 

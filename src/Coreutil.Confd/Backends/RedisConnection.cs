@@ -161,7 +161,7 @@ internal sealed class RedisConnection : IDisposable
             string[] login = isDefaultUser ? [address.Password] : [address.User, address.Password];
             await AskAsync(cancel, ["AUTH", .. login]);
         }
-        catch (RedisException refusal)
+        catch (RedisException refusal) when (!refusal.Message.StartsWith("ERR max number of clients", StringComparison.Ordinal))
         {
             // A server that does not know the command repeats its arguments, and so the password.
             string reason = refusal.Message.Split(", with args")[0];

@@ -6,7 +6,8 @@ namespace Coreutil.Confd.Backends;
 
 /// <summary>Keeps the secrets of a store out of all messages, and replaces its watch by reads at the interval.</summary>
 /// <param name="mask">The store adds its secrets to it.</param>
-internal sealed class SecretBackend(ISecretStore store, SecretMask mask, TimeSpan interval, TimeProvider time) : IBackend
+internal sealed class SecretBackend(ISecretStore store, RefusedCredentials refused, SecretMask mask, TimeSpan interval, TimeProvider time)
+    : IBackend
 {
     private static readonly TimeSpan _shortestInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _longestInterval = TimeSpan.FromDays(1);
@@ -19,7 +20,7 @@ internal sealed class SecretBackend(ISecretStore store, SecretMask mask, TimeSpa
         await _turn.WaitAsync(cancel);
         try
         {
-            var pairs = await store.ReadAsync(request.Keys, request.Pass, cancel);
+            var pairs = await refused.GuardAsync(() => store.ReadAsync(request.Keys, cancel));
             return [.. pairs.Select(pair => KeyValuePair.Create(GoText.FromUtf16(pair.Key), GoText.FromUtf16(pair.Value)))];
         }
         finally
@@ -37,6 +38,8 @@ internal sealed class SecretBackend(ISecretStore store, SecretMask mask, TimeSpa
             await Task.Delay(pause, time, cancel);
         }
     }
+
+    public Task KeepLoginAsync(CancellationToken cancel) => store.KeepLoginAsync(cancel);
 
     public string HideSecrets(string message) => mask.Hide(message);
 

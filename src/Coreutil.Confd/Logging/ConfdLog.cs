@@ -14,6 +14,9 @@ public static partial class ConfdLog
     [LoggerMessage(3, LogLevel.Information, "Backend source(s) set to {Sources}")]
     public static partial void SourcesSet(this ILogger log, string sources);
 
+    [LoggerMessage(70, LogLevel.Information, "ssm: using the credentials of {Origin}")]
+    public static partial void CredentialsChosen(this ILogger log, string origin);
+
     [LoggerMessage(4, LogLevel.Debug, "Loading template resources from confdir {Directory}")]
     public static partial void LoadingResources(this ILogger log, string directory);
 

@@ -12,6 +12,12 @@ public sealed class ConfdException(string message, Exception? inner = null) : Ex
     /// <summary>True if the destination of a resource was changed before the error, so that its reload stays due.</summary>
     public bool HasChangedDestination { get; init; }
 
+    /// <summary>The server is throttled or briefly unable to serve, and asks for at least this pause. Null for any other error.</summary>
+    internal TimeSpan? RetryAfter { get; init; }
+
+    /// <summary>Null unless the server has refused the credentials.</summary>
+    internal CredentialRefusal? Refusal { get; init; }
+
     /// <summary>An error in a resource file, in the words of upstream confd.</summary>
     public static ConfdException InResource(string path, string reason, Exception? inner = null) =>
         new($"Cannot process template resource {path} - {reason}", inner) { NamesResource = true };

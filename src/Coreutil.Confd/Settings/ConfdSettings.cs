@@ -107,6 +107,9 @@ public sealed record ConfdSettings
 
     public VaultSettings Vault { get; init; } = new();
 
+    /// <summary>For vault and ssm: a key without a value counts as missing, also if the policy hides whether keys lie below it.</summary>
+    public bool AllowsUnlisted { get; init; }
+
     /// <summary>The files and directories of the file backend.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 

@@ -54,7 +54,7 @@ internal static class GatewayFailure
         answer?.Dispose();
         if (!reply.IsSuccess && reply.Status != (int)HttpStatusCode.NotFound)
         {
-            throw new EtcdProtocolException(EtcdHttpClient.DescribeRefusal(reply));
+            throw new EtcdProtocolException(EtcdHttpClient.DescribeRefusal(reply)) { Status = (HttpStatusCode)reply.Status };
         }
 
         throw new EtcdProtocolException($"{EtcdHttpClient.Show(reply.Endpoint)} has no v3 JSON gateway, which needs etcd 3.4 or later without --enable-grpc-gateway=false");

@@ -10,33 +10,16 @@ namespace Coreutil.Confd.Backends.Remote;
 internal sealed class HttpNodes(string store, EtcdClientOptions options, TimeProvider time) : IDisposable
 {
     private readonly ImmutableArray<HttpClient> _clients = [.. options.Endpoints.Select(node => ClientOf(options, node))];
+    private readonly Throttling _throttling = new(time);
     private volatile int _first;
 
     /// <param name="create">Makes the request from the node's URL, which has no slash at its end.</param>
     /// <param name="read">Throws a <see cref="ConfdException"/> for an answer after which the next node is asked.</param>
     /// <param name="timeout">The time that each node has for its answer.</param>
     /// <exception cref="ConfdException">No node gave a usable answer.</exception>
-    public async Task<T> AskAsync<T>(
-        Func<string, HttpRequestMessage> create, Func<HttpAnswer, T> read, TimeSpan timeout, CancellationToken cancel)
-    {
-        var failures = new List<string>();
-        int first = _first;
-        for (int attempt = 0; attempt < _clients.Length; attempt++)
-        {
-            int number = (first + attempt) % _clients.Length;
-            try
-            {
-                return read(await AskNodeAsync(number, create, timeout, cancel));
-            }
-            catch (ConfdException failure)
-            {
-                failures.Add(_clients.Length > 1 ? $"{Show(number)}: {failure.Message}" : failure.Message);
-                _first = (number + 1) % _clients.Length;
-            }
-        }
-
-        throw new ConfdException(failures.Count > 0 ? string.Join("; ", failures) : $"{store}: no node") { MayPass = true };
-    }
+    public Task<T> AskAsync<T>(
+        Func<string, HttpRequestMessage> create, Func<HttpAnswer, T> read, TimeSpan timeout, CancellationToken cancel) =>
+        _throttling.RepeatAsync(() => AskEachAsync(create, read, timeout, cancel), cancel);
 
     public void Dispose()
     {
@@ -55,6 +38,37 @@ internal sealed class HttpNodes(string store, EtcdClientOptions options, TimePro
     }
 
     private string Show(int number) => NodeAddress.WithoutPassword(options.Endpoints[number].OriginalString);
+
+    /// <summary>All nodes are asked before any pause, because one may be sealed while the next one serves.</summary>
+    private async Task<T> AskEachAsync<T>(
+        Func<string, HttpRequestMessage> create, Func<HttpAnswer, T> read, TimeSpan timeout, CancellationToken cancel)
+    {
+        var failures = new List<(string Text, TimeSpan? RetryAfter, CredentialRefusal? Refusal)>();
+        int first = _first;
+        for (int attempt = 0; attempt < _clients.Length; attempt++)
+        {
+            int number = (first + attempt) % _clients.Length;
+            HttpAnswer? answer = null;
+            try
+            {
+                answer = await AskNodeAsync(number, create, timeout, cancel);
+                return read(answer);
+            }
+            catch (ConfdException failure)
+            {
+                string text = _clients.Length > 1 ? $"{Show(number)}: {failure.Message}" : failure.Message;
+                failures.Add((text, answer?.AskedPause, failure.Refusal));
+                _first = (number + 1) % _clients.Length;
+            }
+        }
+
+        throw new ConfdException(failures.Count > 0 ? string.Join("; ", failures.Select(each => each.Text)) : $"{store}: no node")
+        {
+            MayPass = true,
+            RetryAfter = failures.Max(each => each.RetryAfter),
+            Refusal = failures.TrueForAll(each => each.Refusal is not null) ? failures.Max(each => each.Refusal) : null,
+        };
+    }
 
     /// <summary>A server may close a kept connection just as the next request leaves, so that request is sent once more.</summary>
     private async Task<HttpAnswer> AskNodeAsync(

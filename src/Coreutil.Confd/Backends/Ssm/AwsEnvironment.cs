@@ -1,70 +1,70 @@
 using System.Collections.Immutable;
-using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
-using Coreutil.Core.CommandLine;
-using Coreutil.Core.Go;
-using Coreutil.Etcd.Client;
 
 namespace Coreutil.Confd.Backends.Ssm;
 
-/// <summary>What the variables and files of AWS's tools say about the region, the endpoints and the profile.</summary>
+/// <summary>What the variables of AWS's tools say about the profile and its files.</summary>
 internal sealed class AwsEnvironment(ImmutableDictionary<string, string> variables)
 {
-    /// <summary>As in confd 0.16, only this switch lets the file <c>config</c> change who confd is.</summary>
-    public bool LoadsConfig => GoFlags.ParseBoolean(this["AWS_SDK_LOAD_CONFIG"] ?? "") ?? false;
+    public const string CredentialsFileVariable = "AWS_SHARED_CREDENTIALS_FILE";
+    public const string TokenFileVariable = "AWS_WEB_IDENTITY_TOKEN_FILE";
 
-    public string Profile => this["AWS_PROFILE"] ?? (LoadsConfig ? this["AWS_DEFAULT_PROFILE"] : null) ?? "default";
+    private const string ConfigFileVariable = "AWS_CONFIG_FILE";
 
-    public string CredentialsFile => this["AWS_SHARED_CREDENTIALS_FILE"] ?? $"{Home}/.aws/credentials";
+    /// <summary>Null unless a variable chooses a profile.</summary>
+    public string? NamedProfile => this["AWS_PROFILE"] ?? this["AWS_DEFAULT_PROFILE"];
 
-    private string ConfigFile => this["AWS_CONFIG_FILE"] ?? $"{Home}/.aws/config";
+    public string Profile => NamedProfile ?? "default";
+
+    public string CredentialsFile => Path.GetFullPath(this[CredentialsFileVariable] ?? $"{Home}/.aws/credentials");
+
+    public string ConfigFile => Path.GetFullPath(this[ConfigFileVariable] ?? $"{Home}/.aws/config");
 
     private string Home => this["HOME"] ?? Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
 
     /// <summary>Returns null for a variable that is unset or empty.</summary>
     public string? this[string variable] => variables.GetValueOrDefault(variable)?.Trim() is { Length: > 0 } value ? value : null;
 
-    public AwsProfiles ReadProfiles() => LoadsConfig ? new(ConfigFile, CredentialsFile) : new(CredentialsFile);
-
-    public string ReadRegion()
+    /// <summary>
+    /// Gives these choices to the SDK, which reads only the variables of the process, and most of them only once. By itself it would look
+    /// for its files in the working directory of a service without HOME. The commands of resources keep the original variables.
+    /// </summary>
+    /// <exception cref="ConfdException">An endpoint is no URL, or the named config file is missing.</exception>
+    public void Export()
     {
-        string region = this["AWS_REGION"] ?? this["AWS_DEFAULT_REGION"]
-            ?? new AwsProfiles(ConfigFile, CredentialsFile).Find(Profile, "region")
-            ?? throw new ConfdException("ssm: no region is set: set AWS_REGION, for example to eu-west-1");
-        return region.All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '-')
-            ? region
-            : throw new ConfdException($"ssm: {GoQuote.Quote(region)} is no region: set AWS_REGION to a name such as eu-west-1");
-    }
-
-    /// <param name="service">ssm or sts.</param>
-    public Uri EndpointOf(string service, string region)
-    {
-        if ((FindUrl($"AWS_ENDPOINT_URL_{service.ToUpperInvariant()}") ?? FindUrl("AWS_ENDPOINT_URL")) is { } given)
+        RequireNamedFile(ConfigFileVariable);
+        foreach (string name in variables.Keys.Where(name => name.StartsWith("AWS_", StringComparison.Ordinal)))
         {
-            return given;
+            CheckEndpoint(name);
+            Environment.SetEnvironmentVariable(name, this[name]);
         }
 
-        string domain = region.StartsWith("cn-", StringComparison.Ordinal) ? "amazonaws.com.cn" : "amazonaws.com";
-        return new(service == "ssm" && this["SSM_LOCAL"] is not null ? "http://localhost:8001" : $"https://{service}.{region}.{domain}");
-    }
-
-    public Uri? FindUrl(string variable)
-    {
-        if (this[variable] is not { } text)
+        Environment.SetEnvironmentVariable("HOME", Home.Length > 0 ? Home : "/");
+        Environment.SetEnvironmentVariable("AWS_PROFILE", Profile);
+        Environment.SetEnvironmentVariable(ConfigFileVariable, ConfigFile);
+        if (this["SSM_LOCAL"] is not null && (this["AWS_ENDPOINT_URL_SSM"] ?? this["AWS_ENDPOINT_URL"]) is null)
         {
-            return null;
+            Environment.SetEnvironmentVariable("AWS_ENDPOINT_URL_SSM", "http://localhost:8001");
         }
-
-        return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
-            ? url
-            : throw new ConfdException($"ssm: {variable} is no URL: begin it with http:// or https://");
     }
 
-    /// <summary>Returns the connection to an API, through the proxy of HTTPS_PROXY unless NO_PROXY names the host.</summary>
-    public HttpNodes Connect(Uri endpoint, TimeProvider time)
+    /// <summary>The SDK would read the usual file in place of a missing one.</summary>
+    public void RequireNamedFile(string variable)
     {
-        bool isDirect = endpoint.IsLoopback || HttpClient.DefaultProxy.IsBypassed(endpoint);
-        var proxy = isDirect ? null : HttpClient.DefaultProxy.GetProxy(endpoint);
-        return new("ssm", new EtcdClientOptions { Endpoints = [endpoint], CaFile = this["AWS_CA_BUNDLE"], Proxy = proxy }, time);
+        if (this[variable] is { } file && !File.Exists(file))
+        {
+            throw new ConfdException($"ssm: {variable} names {file}, but confd finds no such file: correct it") { MayPass = true };
+        }
+    }
+
+    private void CheckEndpoint(string variable)
+    {
+        bool isEndpoint = variable is "AWS_ENDPOINT_URL" or "AWS_ENDPOINT_URL_SSM" or "AWS_ENDPOINT_URL_STS"
+            or "AWS_EC2_METADATA_SERVICE_ENDPOINT" or "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+        bool isUrl = Uri.TryCreate(this[variable], UriKind.Absolute, out var url) && url.Scheme is "http" or "https";
+        if (isEndpoint && this[variable] is not null && !isUrl)
+        {
+            throw new ConfdException($"ssm: {variable} is no URL: begin it with http:// or https://");
+        }
     }
 }

@@ -1,67 +1,93 @@
-using System.Security.Cryptography;
-using System.Text.Json.Nodes;
+using Amazon.Runtime;
+using Amazon.SimpleSystemsManagement;
 using Coreutil.Confd.Backends.Remote;
+using Coreutil.Confd.Settings;
 
 namespace Coreutil.Confd.Backends.Ssm;
 
-/// <summary>Calls the API of AWS Systems Manager. It waits while it is throttled, and replaces credentials that have expired.</summary>
-internal sealed class SsmClient : IDisposable
+/// <summary>Calls the API of AWS Systems Manager. It waits while it is throttled, and replaces credentials that it refuses.</summary>
+/// <param name="onOrigin">Called with the origin of the credentials, the first time and when it changes.</param>
+internal sealed class SsmClient(AwsSources sources, SecretMask mask, Action<string> onOrigin, TimeProvider time)
 {
-    private const int Attempts = 8;
-    private const int FirstPauseMilliseconds = 50;
+    private readonly Throttling _throttling = new(time);
+    private (AwsSource Source, AWSCredentials Credentials)? _opened;
+    private string _lastOrigin = "";
 
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
-
-    private readonly string _region;
-    private readonly HttpNodes _endpoint;
-    private readonly AwsCredentials _credentials;
-    private readonly TimeProvider _time;
-
-    public SsmClient(AwsEnvironment environment, SecretMask mask, TimeProvider time)
+    /// <param name="key">Names the request in an error.</param>
+    /// <exception cref="ConfdException">The request has failed. <see cref="SsmFailure.CodeOf"/> tells why.</exception>
+    public async Task<T> CallAsync<T>(string key, Func<AmazonSimpleSystemsManagementClient, Task<T>> call, CancellationToken cancel)
     {
-        _region = environment.ReadRegion();
-        _endpoint = environment.Connect(environment.EndpointOf("ssm", _region), time);
-        _credentials = new(environment, _region, mask, time);
-        _time = time;
-    }
-
-    public async Task<SsmAnswer> CallAsync(string operation, JsonObject input, CancellationToken cancel)
-    {
-        var answer = await CallPatientlyAsync(operation, input, cancel);
-        if (!answer.RefusesKeys)
+        var keys = await GetKeysAsync(cancel);
+        try
         {
-            return answer;
+            return await SendAsync(key, keys, call, cancel);
         }
-
-        _credentials.Forget();
-        return await CallPatientlyAsync(operation, input, cancel);
-    }
-
-    public void Dispose() => _endpoint.Dispose();
-
-    /// <summary>All hosts of an account share its rate, so the pauses are random.</summary>
-    private async Task<SsmAnswer> CallPatientlyAsync(string operation, JsonObject input, CancellationToken cancel)
-    {
-        for (int attempt = 1, pause = FirstPauseMilliseconds; ; attempt++, pause *= 2)
+        catch (ConfdException failure) when (failure.Refusal is not null)
         {
-            var answer = await CallOnceAsync(operation, input, cancel);
-            if (!answer.MayPass || attempt == Attempts)
+            var fresh = await GetKeysAsync(cancel);
+            if (fresh.GetCredentials().Equals(keys.GetCredentials()))
             {
-                return answer;
+                _opened = null;
+                throw;
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(pause, 2 * pause)), _time, cancel);
+            return await SendAsync(key, fresh, call, cancel);
         }
     }
 
-    private async Task<SsmAnswer> CallOnceAsync(string operation, JsonObject input, CancellationToken cancel)
+    private Task<FetchedKeys> GetKeysAsync(CancellationToken cancel) => _throttling.RepeatAsync(() => FetchKeysAsync(cancel), cancel);
+
+    /// <summary>The SDK keeps credentials until shortly before they expire. It has no time limit for some of their sources.</summary>
+    private async Task<FetchedKeys> FetchKeysAsync(CancellationToken cancel)
     {
-        var keys = await _credentials.GetAsync(cancel);
-        var signature = new AwsSignature(keys, _region, "ssm", _time.GetUtcNow());
-        return await _endpoint.AskAsync(
-            node => signature.CreateRequest(new($"{node}/"), "application/x-amz-json-1.1", $"AmazonSSM.{operation}", input.ToJsonString()),
-            reply => new SsmAnswer(reply, keys),
-            _timeout,
-            cancel);
+        var (source, credentials) = (_opened?.Source ?? sources.Choose(), _opened?.Credentials);
+        _opened = null;
+        try
+        {
+            credentials ??= await Task.Run(source.Open, cancel).WaitAsync(AwsSdk.Timeout, time, cancel);
+            var keys = await credentials.GetCredentialsAsync().WaitAsync(AwsSdk.Timeout, time, cancel);
+            _opened = (source, credentials);
+            ReportOrigin(source.Origin);
+            return new(keys, source.Origin, mask);
+        }
+        catch (Exception failure) when (failure is not ConfdException && !cancel.IsCancellationRequested)
+        {
+            throw SsmFailure.OfSource(source, failure);
+        }
+    }
+
+    private void ReportOrigin(string origin)
+    {
+        if (origin != _lastOrigin)
+        {
+            _lastOrigin = origin;
+            onOrigin(origin);
+        }
+    }
+
+    /// <summary>All clients of the SDK share their connections.</summary>
+    private Task<T> SendAsync<T>(
+        string key, FetchedKeys keys, Func<AmazonSimpleSystemsManagementClient, Task<T>> call, CancellationToken cancel)
+    {
+        return _throttling.RepeatAsync(SendOnceAsync, cancel);
+
+        async Task<T> SendOnceAsync()
+        {
+            try
+            {
+                using var ssm = new AmazonSimpleSystemsManagementClient(keys, AwsSdk.Configure(new AmazonSimpleSystemsManagementConfig()));
+                return await call(ssm);
+            }
+            catch (Exception failure) when (!cancel.IsCancellationRequested)
+            {
+                var described = SsmFailure.OfRead(key, keys.Origin, failure);
+                if (described.Refusal is not null)
+                {
+                    _opened = null;
+                }
+
+                throw described;
+            }
+        }
     }
 }

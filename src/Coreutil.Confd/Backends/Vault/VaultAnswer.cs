@@ -19,6 +19,18 @@ internal sealed class VaultAnswer(HttpAnswer reply, JsonObject body)
 
     public string? ClientToken => body["auth"].Member("client_token").AsText();
 
+    /// <summary>How long a new or renewed token lasts. Null if a renewal is impossible, or would spend one of its uses.</summary>
+    public TimeSpan? RenewableLife
+    {
+        get
+        {
+            var token = body["auth"];
+            bool isRenewable = token.Member("renewable")?.GetValueKind() == JsonValueKind.True && token.Member("num_uses").AsNumber() == 0;
+            int seconds = token.Member("lease_duration").AsNumber();
+            return isRenewable && seconds > 0 ? TimeSpan.FromSeconds(seconds) : null;
+        }
+    }
+
     /// <summary>Vault's words for a refusal, on one line. Empty if a secret merely does not exist.</summary>
     public string Reason
     {

@@ -36,6 +36,9 @@ internal sealed class VaultLogin
     /// <summary>False if <see cref="GivenToken"/> is all that confd has.</summary>
     public bool IsPossible => _fields is not null;
 
+    /// <summary>True if Vault counts the failures of this login for its user lockout.</summary>
+    public bool CanLockOut => _settings.AuthType is "app-role" or "userpass";
+
     public string Path
     {
         get

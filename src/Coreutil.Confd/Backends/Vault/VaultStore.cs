@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Text.Json.Nodes;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
@@ -7,20 +8,25 @@ using Coreutil.Core.Go;
 namespace Coreutil.Confd.Backends.Vault;
 
 /// <summary>Turns the secrets of Vault into keys, with the layout of confd 0.16.</summary>
-internal sealed class VaultStore(VaultClient client, SecretMask mask, Action<string> warn) : ISecretStore
+internal sealed class VaultStore(VaultClient client, bool allowsUnlisted, SecretMask mask, Action<string> warn, TimeProvider time)
+    : ISecretStore
 {
-    public async Task<Dictionary<string, string>> ReadAsync(ImmutableArray<string> keys, object? pass, CancellationToken cancel)
+    /// <summary>A login may bring a token with a shorter life at any time.</summary>
+    private static readonly TimeSpan _look = TimeSpan.FromSeconds(1);
+
+    public async Task<Dictionary<string, string>> ReadAsync(ImmutableArray<string> keys, CancellationToken cancel)
     {
         for (bool isFirst = true; ; isFirst = false)
         {
             try
             {
-                await client.EnsureTokenAsync(pass, cancel);
+                await client.EnsureTokenAsync(cancel);
                 return await ReadAllAsync(keys, cancel);
             }
             catch (VaultRefusedException refused)
             {
-                if (!await client.HasExpiredAsync(cancel))
+                var lookup = await client.LookUpTokenAsync(cancel);
+                if (lookup.Status != HttpStatusCode.Forbidden)
                 {
                     throw new ConfdException(refused.Message, refused) { MayPass = true };
                 }
@@ -28,7 +34,11 @@ internal sealed class VaultStore(VaultClient client, SecretMask mask, Action<str
                 if (!client.TryDropToken())
                 {
                     string advice = "give a valid one, or use an -auth-type with which confd can log in again";
-                    throw new ConfdException($"vault: the token is wrong, has expired or lacks a policy for {refused.Path}: {advice}");
+                    throw new ConfdException($"vault: the token is wrong, has expired or lacks a policy for {refused.Path}: {advice}")
+                    {
+                        // A token that only lacks the default policy may still read the keys of other resources.
+                        Refusal = lookup.Reason.Contains("invalid token", StringComparison.Ordinal) ? CredentialRefusal.Uncounted : null,
+                    };
                 }
 
                 if (!isFirst)
@@ -40,11 +50,27 @@ internal sealed class VaultStore(VaultClient client, SecretMask mask, Action<str
         }
     }
 
+    public async Task KeepLoginAsync(CancellationToken cancel)
+    {
+        while (true)
+        {
+            await Task.Delay(_look, time, cancel);
+            try
+            {
+                await client.RenewIfDueAsync(cancel);
+            }
+            catch (ConfdException failure)
+            {
+                warn(mask.Hide($"{failure.Message}, so the token is renewed later"));
+            }
+        }
+    }
+
     public void Dispose() => client.Dispose();
 
     private async Task<Dictionary<string, string>> ReadAllAsync(ImmutableArray<string> keys, CancellationToken cancel)
     {
-        var walk = new VaultWalk(client, cancel);
+        var walk = new VaultWalk(client, allowsUnlisted, cancel);
         foreach (string key in keys)
         {
             await walk.AddAsync(GoPath.Join("/", key));

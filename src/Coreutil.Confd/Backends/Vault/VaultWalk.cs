@@ -13,7 +13,7 @@ internal sealed class VaultRefusedException(string path, string message) : Excep
 }
 
 /// <summary>Reads the secrets at and below the keys of one resource. It fails wherever a secret may have been left out.</summary>
-internal sealed class VaultWalk(VaultClient client, CancellationToken cancel)
+internal sealed class VaultWalk(VaultClient client, bool allowsUnlisted, CancellationToken cancel)
 {
     /// <summary>The answers by their paths.</summary>
     public Dictionary<string, VaultAnswer> Secrets { get; } = new(StringComparer.Ordinal);
@@ -35,7 +35,7 @@ internal sealed class VaultWalk(VaultClient client, CancellationToken cancel)
         // The usual policy for a single secret allows no list, and not each engine has one.
         if (isSecret)
         {
-            if (list.Status == HttpStatusCode.Forbidden && !Secrets[key].IsVersioned)
+            if (list.Status == HttpStatusCode.Forbidden && !Secrets[key].IsVersioned && !allowsUnlisted)
             {
                 UnlistedSecrets.Add(key);
             }
@@ -43,22 +43,30 @@ internal sealed class VaultWalk(VaultClient client, CancellationToken cancel)
             return;
         }
 
-        if (await FindMetadataAsync(key) is { } metadata)
+        string? metadata = await FindMetadataAsync(key);
+        list = metadata is null ? list : await client.ListAsync(metadata, cancel);
+        bool isUnlisted = list.Status == HttpStatusCode.Forbidden;
+        if (isUnlisted && !allowsUnlisted)
         {
-            await AddFolderAsync(key, metadata, await client.ListAsync(metadata, cancel));
+            throw Failure("list", (metadata ?? key) + "/", list, UnlistedKeys.Advice);
         }
-        else if (list.Status is not (HttpStatusCode.MethodNotAllowed or HttpStatusCode.NotFound))
+
+        if (isUnlisted || list.Status == HttpStatusCode.MethodNotAllowed)
         {
-            throw Failure("list", key + "/", list);
+            // A token that has expired since the read gives the same answers, and then this read fails.
+            await AddSecretAsync(key);
+            return;
         }
+
+        await AddFolderAsync(key, metadata ?? key, list);
     }
 
-    private static Exception Failure(string capability, string path, VaultAnswer answer)
+    private static Exception Failure(string capability, string path, VaultAnswer answer, string furtherAdvice = "")
     {
         string text = $"vault: cannot {capability} {path}: {answer}";
         string advice = $"give the token's policy the capability {capability} for \"{path.TrimStart('/')}\"";
         return answer.Status == HttpStatusCode.Forbidden
-            ? new VaultRefusedException(path, $"{text}: {advice}")
+            ? new VaultRefusedException(path, $"{text}: {advice}{furtherAdvice}")
             : new ConfdException(text) { MayPass = true };
     }
 

@@ -41,6 +41,8 @@ internal sealed class ConfdFlags
     private readonly Option<string> _userId = Text("user-id", "the user-id for -auth-type app-id");
     private readonly Option<string> _roleId = Text("role-id", "the role-id for -auth-type app-role, or the role for kubernetes");
     private readonly Option<string> _secretId = Text("secret-id", "the secret-id for -auth-type app-role");
+    private readonly Option<bool> _allowUnlisted =
+        Flag("allow-unlisted", "for vault and ssm: a key without a value is missing, also if it may not be listed");
     private readonly Option<string[]> _file = List("file", "the YAML file to watch for changes (only used with -backend=file)");
     private readonly Option<string> _filter = Text("filter", "files filter (only used with -backend=file)", "*");
     private readonly Option<string> _scheme = Text("scheme", "the backend URI scheme for nodes retrieved from DNS SRV records (http or https)", "http");
@@ -75,7 +77,7 @@ internal sealed class ConfdFlags
         _backend, _node, _configDirectory, _configFile, _oneTime, _interval, _watch, _dryRun, _prefix, _logLevel, _syncOnly, _keepStageFile, _version,
         _certificate, _key, _authorities, _basicAuth, _username, _password, _file, _filter, _debug, _quiet, _verbose, _secretKeyring,
         _scheme, _serviceDomain, _serviceRecord, _separator, _etcdApi, _wait, _commandTimeout, _waitForKeys, _validate, _diff, _statusFile,
-        _metricsFile, _metricsAddress, _authType, _authPath, _authToken, _appId, _userId, _roleId, _secretId, .. _unused,
+        _metricsFile, _metricsAddress, _authType, _authPath, _authToken, _appId, _userId, _roleId, _secretId, _allowUnlisted, .. _unused,
         .. OfFork.All,
     ];
 
@@ -150,6 +152,7 @@ internal sealed class ConfdFlags
             ClientKey = Filled(Pick(parsed, _key, toml.Text("client_key"))) ?? context.Variable("CONFD_CLIENT_KEY"),
             CertificateAuthorities = Filled(Pick(parsed, _authorities, toml.Text("client_cakeys"))) ?? context.Variable("CONFD_CLIENT_CAKEYS"),
             Vault = backend == "vault" ? VaultSettings(parsed, toml) : new(),
+            AllowsUnlisted = Pick(parsed, _allowUnlisted, toml.Flag("allow_unlisted")),
             Files = IsGiven(parsed, _file) ? [.. parsed.GetRequiredValue(_file)] : toml.Texts("file") ?? [],
             Filter = Pick(parsed, _filter, toml.Text("filter")),
             Separator = Pick(parsed, _separator, toml.Text("separator")),

@@ -168,13 +168,32 @@ public sealed class ConsulRightsTests : IDisposable
         var settings = _workshop.Settings with
         {
             Backend = "consul",
-            Environment = ImmutableDictionary<string, string>.Empty.Add("CONSUL_NAMESPACE", "team"),
+            Environment = ImmutableDictionary<string, string>.Empty.Add("CONSUL_CAPATH", "/certificates"),
         };
 
         BackendFactory.Open(settings, _workshop, TimeProvider.System).Dispose();
 
-        Assert.StartsWith("CONSUL_NAMESPACE is not supported", Assert.Single(_workshop.Log), StringComparison.Ordinal);
+        Assert.StartsWith("CONSUL_CAPATH is not supported", Assert.Single(_workshop.Log), StringComparison.Ordinal);
         Assert.Throws<ConfdException>(() => BackendFactory.Open(settings with { IsForkForm = true }, _workshop, TimeProvider.System));
+    }
+
+    [Theory]
+    [InlineData("consul", "CONSUL_NAMESPACE", "team", "default")]
+    [InlineData("consul", "CONSUL_PARTITION", "team", "default")]
+    [InlineData("consul", "CONSUL_HTTP_ADDR", "consul.example.com:8500", "localhost:8500")]
+    [InlineData("vault", "VAULT_NAMESPACE", "team/", "root")]
+    [InlineData("vault", "VAULT_ADDR", "https://vault.example.com", "http://127.0.0.1:8200")]
+    public void A_variable_that_chooses_other_keys_is_an_error(string backend, string variable, string other, string usual)
+    {
+        string? Check(string value, params string[] nodes) => BackendChecks.FindUnreadSource(
+            new() { Backend = backend, Nodes = [.. nodes], Environment = ImmutableDictionary<string, string>.Empty.Add(variable, value) });
+
+        var settings = _workshop.Settings with { Backend = backend, Environment = _workshop.Settings.Environment.Add(variable, other) };
+        var refusal = Assert.Throws<ConfdException>(() => BackendFactory.Open(settings, _workshop, TimeProvider.System));
+
+        Assert.StartsWith($"{variable} is not supported", refusal.Message, StringComparison.Ordinal);
+        Assert.Null(Check(usual));
+        Assert.Equal(variable.EndsWith("_ADDR", StringComparison.Ordinal), Check(other, "127.0.0.1:1") is null);
     }
 
     private static string[] Words(string text) => text.Split(' ', StringSplitOptions.RemoveEmptyEntries);

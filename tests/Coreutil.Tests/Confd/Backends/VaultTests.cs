@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Coreutil.Confd.Backends;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Backends.Vault;
 using Coreutil.Confd.Settings;
@@ -177,6 +178,85 @@ public sealed class VaultTests(RealVault vault) : SecretStoreBench, IClassFixtur
         Assert.Equal(["/one/locked=1"], await RenderAsync($"{login} right-words"));
     }
 
+    [Fact]
+    public async Task A_host_with_a_spent_secret_id_does_not_lock_out_the_others()
+    {
+        await vault.StartAsync();
+        await vault.WriteAsync("one/shared", "{'value':'1'}");
+        await vault.SetPolicyAsync("shared", "one/shared read");
+        await vault.WriteAsync("sys/auth/hosts", "{'type':'approle'}");
+        await vault.WriteAsync("auth/hosts/role/web", "{'token_policies':'shared','role_id':'web'}");
+        await vault.WriteAsync("auth/hosts/role/web/custom-secret-id", "{'secret_id':'valid-words'}");
+        Prepare("/one/shared");
+        var login = new VaultSettings { AuthType = "app-role", AuthPath = "hosts", RoleId = "web", SecretId = "spent-words" };
+        using var backend = BackendFactory.Open(SettingsOf(login), Workshop, new SteppedTime());
+
+        var reads = Enumerable.Range(0, 8).Select(_ => backend.GetValuesAsync(new(["/one/shared"]), TestContext.Current.CancellationToken));
+        await Assert.ThrowsAsync<ConfdException>(() => Task.WhenAll(reads));
+
+        string flags = "-auth-type app-role -path hosts -role-id web -secret-id valid-words";
+        Assert.Equal(["/one/shared=1"], await RenderAsync($"-backend vault -node {vault.Url} {flags}"));
+    }
+
+    [Fact]
+    public async Task A_given_token_is_renewed_between_two_reads()
+    {
+        await vault.StartAsync();
+        var token = (await vault.WriteAsync("auth/token/create", "{'policies':['default'],'ttl':'1h'}"))!["auth"]!;
+        Prepare("/cubbyhole/none");
+
+        await WhileRunningAsync(With((string)token["client_token"]!), () => UntilRenewedAsync((string)token["accessor"]!));
+    }
+
+    [Fact]
+    public async Task The_token_of_a_login_is_renewed_after_half_of_its_life()
+    {
+        await vault.StartAsync();
+        await vault.WriteAsync("sys/auth/renewed", "{'type':'userpass'}");
+        await vault.WriteAsync("auth/renewed/users/ann", "{'password':'right-words','token_ttl':'1h'}");
+        var (time, mask, cancel) = (new SteppedTime(), new SecretMask(), TestContext.Current.CancellationToken);
+        var login = new VaultSettings { AuthType = "userpass", AuthPath = "renewed", Username = "ann", Password = "right-words" };
+        using var nodes = new HttpNodes("vault", new() { Endpoints = [new(vault.Url)] }, time);
+        using var client = new VaultClient(nodes, new VaultLogin(SettingsOf(login)), mask, time);
+        await client.EnsureTokenAsync(cancel);
+
+        foreach (var (minutes, isRenewed) in new[] { (29, false), (1, true) })
+        {
+            time.Advance(TimeSpan.FromMinutes(minutes));
+            await client.RenewIfDueAsync(cancel);
+            Assert.Equal(isRenewed, (await client.LookUpTokenAsync(cancel)).Data!["last_renewal"] is not null);
+        }
+    }
+
+    [Theory]
+    [InlineData("one/optional", "{'value':'1'}", "/one/optional/db=1")]
+    [InlineData("secret/data/optional", "{'data':{'value':'1'}}", "/secret/data/optional/db/data/value=1")]
+    public async Task A_key_that_may_not_be_listed_is_missing_only_with_the_setting(string folder, string secret, string line)
+    {
+        await vault.StartAsync();
+        await vault.WriteAsync($"{folder}/db", secret);
+        string flags = With(await vault.CreateTokenAsync($"{folder}/* read"));
+        Prepare($"/{folder}/db /{folder}/port");
+
+        await AssertKeptAsync(flags, "allow_unlisted in confd.toml");
+        await File.WriteAllTextAsync(Workshop["confd.toml"], "allow_unlisted = true");
+
+        Assert.Contains(line, await RenderAsync(flags));
+        Assert.DoesNotContain("WARNING", Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_token_that_ends_before_a_list_does_not_make_the_folder_missing()
+    {
+        await vault.StartAsync();
+        await vault.WriteAsync("secret/data/ending/db", "{'data':{'value':'1'}}");
+        await vault.SetPolicyAsync("ending", "secret/* read list");
+        var token = (await vault.WriteAsync("auth/token/create", "{'policies':['ending'],'num_uses':2}"))!["auth"]!;
+        Prepare("/secret/data/ending");
+
+        await AssertKeptAsync($"{With((string)token["client_token"]!)} -allow-unlisted", "has expired");
+    }
+
     [Theory]
     [InlineData("{{atoi (getv `/one/quoted/pin`)}}", "")]
     [InlineData("{{atoi (getv `/one/quoted/key`)}}", "")]
@@ -245,7 +325,7 @@ public sealed class VaultTests(RealVault vault) : SecretStoreBench, IClassFixtur
     {
         await using var server = await LoopbackServer.StartAsync(context =>
         {
-            context.Response.StatusCode = status;
+            (context.Response.StatusCode, context.Response.Headers.RetryAfter) = (status, "3600");
             return context.Response.WriteAsync(body);
         });
         Prepare("/a");
@@ -264,6 +344,18 @@ public sealed class VaultTests(RealVault vault) : SecretStoreBench, IClassFixtur
         Prepare("/a");
 
         await AssertKeptAsync($"-validate -backend vault {flags}", reason);
+    }
+
+    private ConfdSettings SettingsOf(VaultSettings login) =>
+        Workshop.Settings with { Backend = "vault", Nodes = [vault.Url], Vault = login };
+
+    private async Task UntilRenewedAsync(string accessor)
+    {
+        using var late = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while ((await vault.WriteAsync("auth/token/lookup-accessor", $"{{'accessor':'{accessor}'}}"))!["data"]!["last_renewal"] is null)
+        {
+            await Task.Delay(50, late.Token);
+        }
     }
 
     private string With(string token) => $"-backend vault -node {vault.Url} -auth-type token -auth-token {token}";

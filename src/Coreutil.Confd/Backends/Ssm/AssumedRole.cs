@@ -1,0 +1,30 @@
+using Amazon.Runtime;
+using Amazon.Runtime.CredentialManagement;
+using Amazon.SecurityToken;
+using Amazon.SecurityToken.Model;
+using Coreutil.Confd.Backends.Remote;
+
+namespace Coreutil.Confd.Backends.Ssm;
+
+/// <summary>
+/// The role of a profile. The SDK's own class cannot serve in a native program, because it does not tell a registered client of STS which
+/// credentials shall sign the request.
+/// </summary>
+internal sealed class AssumedRole(AWSCredentials source, CredentialProfileOptions options, SecretMask mask) : RefreshingAWSCredentials
+{
+    protected override async Task<CredentialsRefreshState> GenerateNewCredentialsAsync()
+    {
+        var signer = new FetchedKeys(await source.GetCredentialsAsync(), $"the source of {options.RoleArn}", mask);
+        using var sts = new AmazonSecurityTokenServiceClient(signer, AwsSdk.Configure(new AmazonSecurityTokenServiceConfig()));
+        var request = new AssumeRoleRequest
+        {
+            RoleArn = options.RoleArn,
+            RoleSessionName = options.RoleSessionName ?? "confd",
+            ExternalId = options.ExternalID,
+        };
+        var keys = (await sts.AssumeRoleAsync(request)).Credentials;
+        return keys?.Expiration is { } expiry
+            ? new(new ImmutableCredentials(keys.AccessKeyId, keys.SecretAccessKey, keys.SessionToken), expiry)
+            : throw new AmazonClientException("the answer has no keys, so check the endpoint of STS");
+    }
+}
