@@ -59,14 +59,15 @@ internal sealed class AwsProfiles(AwsEnvironment environment)
 
     private static List<Dictionary<string, string>> ReadSections(string file, string name)
     {
-        var text = new IniFile(file);
-        var headers = text.ListSectionNames();
-        if (headers.Count == 0 && text.ToString().Split('\n').Any(line => line.TrimStart() is [not ('#' or ';'), ..]))
+        string text = File.Exists(file) ? TextFile.Read(file).Text : "";
+        var sections = new IniFile(file);
+        var headers = sections.ListSectionNames();
+        if (headers.Count == 0 && text.Split('\n').Any(line => line.TrimStart() is [not ('#' or ';'), ..]))
         {
             throw new ConfdException($"ssm: {file} has settings but no profile: begin it with the line [{name}]");
         }
 
-        return [.. headers.Where(header => IsHeaderOf(name, header)).Select(header => text.TryGetSection(header, out var settings)
+        return [.. headers.Where(header => IsHeaderOf(name, header)).Select(header => sections.TryGetSection(header, out var settings)
             ? settings
             : throw new ConfdException($"ssm: [{header}] in {file} has a setting twice: remove one of them"))];
     }

@@ -9,7 +9,8 @@ namespace Coreutil.Confd.Backends.Ssm;
 /// <param name="onOrigin">Called with the origin of the credentials, the first time and when it changes.</param>
 internal sealed class SsmClient(AwsSources sources, SecretMask mask, Action<string> onOrigin, TimeProvider time)
 {
-    private readonly Throttling _throttling = new(time);
+    private readonly Throttling _ofSsm = new(time);
+    private readonly Throttling _ofSource = new(time);
     private (AwsSource Source, AWSCredentials Credentials)? _opened;
     private string _lastOrigin = "";
 
@@ -35,7 +36,7 @@ internal sealed class SsmClient(AwsSources sources, SecretMask mask, Action<stri
         }
     }
 
-    private Task<FetchedKeys> GetKeysAsync(CancellationToken cancel) => _throttling.RepeatAsync(() => FetchKeysAsync(cancel), cancel);
+    private Task<FetchedKeys> GetKeysAsync(CancellationToken cancel) => _ofSource.RepeatAsync(() => FetchKeysAsync(cancel), cancel);
 
     /// <summary>The SDK keeps credentials until shortly before they expire. It has no time limit for some of their sources.</summary>
     private async Task<FetchedKeys> FetchKeysAsync(CancellationToken cancel)
@@ -69,7 +70,7 @@ internal sealed class SsmClient(AwsSources sources, SecretMask mask, Action<stri
     private Task<T> SendAsync<T>(
         string key, FetchedKeys keys, Func<AmazonSimpleSystemsManagementClient, Task<T>> call, CancellationToken cancel)
     {
-        return _throttling.RepeatAsync(SendOnceAsync, cancel);
+        return _ofSsm.RepeatAsync(SendOnceAsync, cancel);
 
         async Task<T> SendOnceAsync()
         {

@@ -51,7 +51,8 @@ internal sealed class VaultWalk(VaultClient client, bool allowsUnlisted, Cancell
             throw Failure("list", (metadata ?? key) + "/", list, UnlistedKeys.Advice);
         }
 
-        if (isUnlisted || list.Status == HttpStatusCode.MethodNotAllowed)
+        bool hasNoList = metadata is null && list.Status is HttpStatusCode.MethodNotAllowed or HttpStatusCode.NotFound;
+        if (isUnlisted || hasNoList)
         {
             // A token that has expired since the read gives the same answers, and then this read fails.
             await AddSecretAsync(key);

@@ -11,12 +11,12 @@ namespace Coreutil.Tests.Confd.Backends;
 public sealed class BackendFactoryTests
 {
     [Theory]
-    [InlineData("etcd", "", "http://127.0.0.1:4001", typeof(EtcdBackend))]
-    [InlineData("etcd", "http://a:1", "http://a:1", typeof(EtcdBackend))]
-    [InlineData("etcdv3", "", "127.0.0.1:2379", typeof(EtcdV3Backend))]
-    [InlineData("consul", "", "127.0.0.1:8500", typeof(ConsulBackend))]
-    [InlineData("redis", "", "127.0.0.1:6379", typeof(RedisBackend))]
-    [InlineData("redis", "a:1", "a:1", typeof(RedisBackend))]
+    [InlineData("etcd", "", "http://127.0.0.1:4001", typeof(GuardedBackend))]
+    [InlineData("etcd", "http://a:1", "http://a:1", typeof(GuardedBackend))]
+    [InlineData("etcdv3", "", "127.0.0.1:2379", typeof(GuardedBackend))]
+    [InlineData("consul", "", "127.0.0.1:8500", typeof(GuardedBackend))]
+    [InlineData("redis", "", "127.0.0.1:6379", typeof(GuardedBackend))]
+    [InlineData("redis", "a:1", "a:1", typeof(GuardedBackend))]
     [InlineData("env", "", "", typeof(EnvironmentBackend))]
     [InlineData("file", "", "", typeof(FileBackend))]
     public async Task Without_nodes_a_backend_uses_its_default_node(string backend, string nodes, string sources, Type type)

@@ -82,7 +82,8 @@ public sealed class ConsulBackendTests
         bool isAway = true;
         await using var server = await LoopbackServer.StartAsync(context =>
         {
-            context.Response.StatusCode = isAway ? 500 : 404;
+            // The pause is too long for a single request to wait, so only the watch tries again.
+            (context.Response.StatusCode, context.Response.Headers.RetryAfter) = (isAway ? 500 : 404, "3600");
             context.Response.Headers["X-Consul-Index"] = "3";
             return Task.CompletedTask;
         });

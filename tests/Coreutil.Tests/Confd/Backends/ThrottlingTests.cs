@@ -10,7 +10,7 @@ namespace Coreutil.Tests.Confd.Backends;
 // docs/reference/confd-stores.md, "Throttling".
 public sealed class ThrottlingTests : SecretStoreBench
 {
-    private const string OfVault = """{"request_id":"1","data":{"value":"1","keys":[]}}""";
+    private const string OfVault = """{"request_id":"1","data":{"value":"1"}}""";
     private const string OfConsul = """[{"Key":"a","Value":"MQ=="}]""";
     private const string OfEtcd = """{"action":"get","node":{"key":"/a","value":"1"}}""";
 
@@ -28,8 +28,9 @@ public sealed class ThrottlingTests : SecretStoreBench
         await using var server = await LoopbackServer.StartAsync(context =>
         {
             bool isRefused = ++_requests <= 2;
-            context.Response.StatusCode = isRefused ? status : 200;
-            return context.Response.WriteAsync(isRefused ? "slow down" : answer);
+            var (code, body) = context.Request.Query.ContainsKey("list") ? (404, """{"errors":[]}""") : (200, answer);
+            context.Response.StatusCode = isRefused ? status : code;
+            return context.Response.WriteAsync(isRefused ? "slow down" : body);
         });
         Prepare("/a");
 

@@ -245,8 +245,11 @@ public sealed class VaultTests(RealVault vault) : SecretStoreBench, IClassFixtur
         Assert.DoesNotContain("WARNING", Log, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_token_that_ends_before_a_list_does_not_make_the_folder_missing()
+    // The third request would ask for the engine's version.
+    [Theory]
+    [InlineData("")]
+    [InlineData(" -allow-unlisted")]
+    public async Task A_token_that_ends_before_a_list_does_not_make_the_folder_missing(string setting)
     {
         await vault.StartAsync();
         await vault.WriteAsync("secret/data/ending/db", "{'data':{'value':'1'}}");
@@ -254,7 +257,7 @@ public sealed class VaultTests(RealVault vault) : SecretStoreBench, IClassFixtur
         var token = (await vault.WriteAsync("auth/token/create", "{'policies':['ending'],'num_uses':2}"))!["auth"]!;
         Prepare("/secret/data/ending");
 
-        await AssertKeptAsync($"{With((string)token["client_token"]!)} -allow-unlisted", "has expired");
+        await AssertKeptAsync(With((string)token["client_token"]!) + setting, "has expired");
     }
 
     [Theory]
