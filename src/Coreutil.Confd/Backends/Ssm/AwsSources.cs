@@ -107,7 +107,8 @@ internal sealed class AwsSources(AwsEnvironment environment, AwsProfiles profile
         }
 
         string role = profile.Options.RoleArn is { Length: > 0 } arn ? $"the role {arn} of " : "";
-        return new($"{role}the profile {name}", () => Open(profile, [])) { Advice = $"check it in {profiles.Places}" };
+        string advice = profile.Options.SsoRoleName is null ? $"check it in {profiles.Places}" : $"run aws sso login --profile {name}";
+        return new($"{role}the profile {name}", () => Open(profile, [])) { Advice = advice };
     }
 
     private AwsSource OfHost()

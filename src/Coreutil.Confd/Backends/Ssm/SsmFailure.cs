@@ -1,7 +1,9 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using Amazon.Runtime;
 using Amazon.Runtime.Internal;
+using Amazon.RuntimeDependencies;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 
@@ -71,7 +73,20 @@ internal static class SsmFailure
             return isOfAws ? $"{answer.ErrorCode}: {answer.Message.Split('\n')[0]}" : $"the status {(int)answer.StatusCode}, so {NotSsm}";
         }
 
-        bool isLate = ListCauses(failure).Any(cause => cause is TimeoutException or OperationCanceledException);
-        return isLate ? "no answer in time" : failure.GetBaseException().Message.Split('\n')[0];
+        foreach (var cause in ListCauses(failure))
+        {
+            switch (cause)
+            {
+                case TimeoutException or OperationCanceledException:
+                    return "no answer in time";
+                case MissingRuntimeDependencyException:
+                    return "confd does not support this kind of login";
+                case HttpRequestException { InnerException: SocketException }:
+                    // Only this message has the address.
+                    return cause.Message;
+            }
+        }
+
+        return failure.GetBaseException().Message.Split('\n')[0];
     }
 }
