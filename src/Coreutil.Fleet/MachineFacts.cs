@@ -68,6 +68,7 @@ internal sealed class MachineFacts
             ContainerEngine = Engine.Find()?.Engine,
             Architecture = MachineEngine.Processor,
             HasRestic = Restic.IsInstalled,
+            LackingPaths = ProgramLinks.FindLackingPaths(Environment.ProcessPath!),
             HasFence = _config.Fence,
         };
     }

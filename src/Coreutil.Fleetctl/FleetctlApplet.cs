@@ -47,7 +47,6 @@ public static class FleetctlApplet
         KeepsUmask = true,
         CreateCommand = context => CreateCommand(new(context)),
         Style = new FleetctlStyle("fleetctl", FleetVersion.Current) { Outline = new(Outline) },
-        IsInstalled = true,
         WrapsMessages = true,
     };
 

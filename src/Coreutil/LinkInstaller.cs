@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
@@ -13,6 +12,9 @@ namespace Coreutil;
 /// </summary>
 internal static class LinkInstaller
 {
+    /// <summary>PATH_MAX of Linux.</summary>
+    private const int LongestPath = 4096;
+
     public static async Task<int> RunAsync(ImmutableArray<Applet> applets, AppletContext context, string[] arguments)
     {
         bool isHard = arguments.Contains("--hard");
@@ -27,7 +29,7 @@ internal static class LinkInstaller
         try
         {
             Directory.CreateDirectory(directory);
-            string[] names = [.. applets.Where(applet => applet.IsInstalled).Select(applet => applet.Name)];
+            string[] names = [.. applets.Select(applet => applet.Name).Intersect(ProgramLinks.Names)];
             string[] foreign = isForced ? [] : [.. names.Select(name => Path.Combine(directory, name)).Where(path => IsForeign(path, context.ExecutablePath))];
             if (foreign.Length > 0)
             {
@@ -36,10 +38,20 @@ internal static class LinkInstaller
                 return ExitCode.Failure;
             }
 
+            // The link is relative, so that it survives a move of both, as into an image.
+            string target = Path.GetRelativePath(RealPath(directory)!, context.ExecutablePath);
+
             // Skip the program itself if it has one of the names. A link would replace it and point to itself.
             foreach (string path in names.Select(name => Path.Combine(directory, name)).Where(path => !IsProgram(path, context.ExecutablePath)))
             {
-                Replace(path, context.ExecutablePath, isHard);
+                if (isHard)
+                {
+                    ReplaceByHardLink(path, context.ExecutablePath);
+                }
+                else
+                {
+                    ProgramLinks.Replace(path, target);
+                }
             }
 
             return ExitCode.Success;
@@ -55,46 +67,34 @@ internal static class LinkInstaller
 
     private static bool IsForeign(string path, string executable)
     {
-        var file = new FileInfo(path);
-        return file.LinkTarget is not null
-            ? RealPath(path) is not { } target || !IsSameFile(target, executable)
-            : Directory.Exists(path) || (file.Exists && !IsSameFile(path, executable));
+        if (!Path.Exists(path) || ProgramLinks.IsBroken(path))
+        {
+            return false;
+        }
+
+        return Directory.Exists(path) || RealPath(path) is not { } target || !IsSameFile(target, executable);
     }
 
     /// <summary>
     /// Returns the path with all links resolved, even those in its directories. Returns null if the file does not exist at present, for example because a disk
     /// is not mounted.
     /// </summary>
-    private static string? RealPath(string path)
+    private static unsafe string? RealPath(string path)
     {
-        try
-        {
-            using var file = File.OpenHandle(path);
-            return new FileInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{file.DangerousGetHandle()}")).LinkTarget;
-        }
-        catch (Exception absent) when (absent is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
+        byte* resolved = stackalloc byte[LongestPath];
+        return Marshal.PtrToStringUTF8(LibC.RealPath(path, resolved));
     }
 
     /// <summary>True if both paths have the same content. This includes hard links, and avoids a native call for inode numbers.</summary>
     private static bool IsSameFile(string path, string executable) =>
         path == executable || (new FileInfo(path).Length == new FileInfo(executable).Length && File.ReadAllBytes(path).AsSpan().SequenceEqual(File.ReadAllBytes(executable)));
 
-    private static void Replace(string path, string executable, bool isHard)
+    private static void ReplaceByHardLink(string path, string executable)
     {
         string staged = $"{path}.{Environment.ProcessId}.new";
-        if (isHard)
+        if (LibC.Link(executable, staged) != 0)
         {
-            if (LibC.Link(executable, staged) != 0)
-            {
-                throw new IOException($"cannot link {path} to {executable}: {Marshal.GetLastPInvokeErrorMessage()}");
-            }
-        }
-        else
-        {
-            File.CreateSymbolicLink(staged, executable);
+            throw new IOException($"cannot link {path} to {executable}: {Marshal.GetLastPInvokeErrorMessage()}");
         }
 
         File.Move(staged, path, overwrite: true);

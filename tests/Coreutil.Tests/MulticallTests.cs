@@ -6,7 +6,7 @@ namespace Coreutil.Tests;
 
 public sealed class MulticallTests : IDisposable
 {
-    private static readonly ImmutableArray<Applet> _applets = [Echo("etcd", isInstalled: true), Echo("node", isInstalled: false), Echo("hidden", isInstalled: false, isHidden: true)];
+    private static readonly ImmutableArray<Applet> _applets = [Echo("etcd"), Echo("node"), Echo("hidden", isHidden: true)];
 
     private readonly string _directory = Directory.CreateTempSubdirectory("coreutil-multicall-").FullName;
 
@@ -55,7 +55,7 @@ public sealed class MulticallTests : IDisposable
         Assert.Equal((0, ""), (code, error));
         var link = new FileInfo(Assert.Single(Directory.GetFiles(bin)));
         Assert.Equal("etcd", link.Name);
-        Assert.Equal(isHard ? null : Binary, link.LinkTarget);
+        Assert.Equal(isHard ? null : "../../binary", link.LinkTarget);
         Assert.Equal("the binary", await File.ReadAllTextAsync(link.FullName));
         Assert.Equal(0, (await RunAsync(isHard ? [.. install, "--hard"] : install)).Code); // and again over its own links
         Assert.Single(Directory.GetFiles(bin));
@@ -73,14 +73,41 @@ public sealed class MulticallTests : IDisposable
         Assert.Equal("somebody's etcd", await File.ReadAllTextAsync(foreign));
 
         Assert.Equal(0, (await RunAsync(["coreutil", "--install", _directory, "--force"])).Code);
-        Assert.Equal(Binary, new FileInfo(foreign).LinkTarget);
+        Assert.Equal("binary", new FileInfo(foreign).LinkTarget);
+    }
+
+    [Theory]
+    [InlineData("img/opt/bin")]
+    [InlineData("img/bin")]
+    public async Task The_links_survive_a_move_of_the_image(string linked)
+    {
+        string bin = Directory.CreateDirectory(Path.Combine(_directory, "img/opt/bin")).FullName;
+        Directory.CreateSymbolicLink(Path.Combine(_directory, "img/bin"), "opt/bin");
+        await File.WriteAllTextAsync($"{bin}/coreutil", "the program");
+
+        var installed = await RunAsync(["coreutil", "--install", Path.Combine(_directory, linked)], program: $"{bin}/coreutil");
+        Directory.Move(Path.Combine(_directory, "img"), Path.Combine(_directory, "moved"));
+
+        Assert.Equal((0, "", ""), installed);
+        Assert.Equal("the program", await File.ReadAllTextAsync(Path.Combine(_directory, "moved/opt/bin/etcd")));
+    }
+
+    [Fact]
+    public async Task Install_mends_a_link_to_a_coreutil_that_is_gone()
+    {
+        string link = Path.Combine(_directory, "etcd");
+        File.CreateSymbolicLink(link, "/none/img/opt/bin/coreutil");
+
+        Assert.Equal((0, "", ""), await RunAsync(["coreutil", "--install", _directory]));
+
+        Assert.Equal("the binary", await File.ReadAllTextAsync(link));
     }
 
     // One foreign file stops the whole installation. Half of the links would be worse than none.
     [Fact]
     public async Task Install_makes_all_links_or_none()
     {
-        ImmutableArray<Applet> two = [Echo("confd", isInstalled: true), Echo("etcd", isInstalled: true)];
+        ImmutableArray<Applet> two = [Echo("confd"), Echo("etcd")];
         await File.WriteAllTextAsync(Path.Combine(_directory, "etcd"), "somebody's etcd");
 
         Assert.Equal(1, (await RunAsync(["coreutil", "--install", _directory], two)).Code);
@@ -102,7 +129,7 @@ public sealed class MulticallTests : IDisposable
         Assert.Equal(target, new FileInfo(link).LinkTarget);
 
         Assert.Equal(0, (await RunAsync(["coreutil", "--install", _directory, "--force"])).Code);
-        Assert.Equal(Binary, new FileInfo(link).LinkTarget);
+        Assert.Equal("binary", new FileInfo(link).LinkTarget);
     }
 
     // The first copy may have been deleted, so that only a file with a historic name is left.
@@ -112,7 +139,7 @@ public sealed class MulticallTests : IDisposable
     [InlineData("--force")]
     public async Task Install_does_not_replace_the_program_itself(string option)
     {
-        ImmutableArray<Applet> two = [Echo("confd", isInstalled: true), Echo("etcd", isInstalled: true)];
+        ImmutableArray<Applet> two = [Echo("confd"), Echo("etcd")];
         string program = Path.Combine(_directory, "etcd");
         await File.WriteAllTextAsync(program, "the only copy");
         string[] command = ["coreutil", "--install", _directory];
@@ -168,12 +195,11 @@ public sealed class MulticallTests : IDisposable
         Environment = ImmutableDictionary<string, string>.Empty.Add("PATH", $"/none:{_directory}/bin:{_directory}/later"),
     };
 
-    private static Applet Echo(string name, bool isInstalled, bool isHidden = false) => new()
+    private static Applet Echo(string name, bool isHidden = false) => new()
     {
         Name = name,
         Summary = $"stands for {name}",
         ManSection = 1,
-        IsInstalled = isInstalled,
         IsHidden = isHidden,
         CreateCommand = context =>
         {

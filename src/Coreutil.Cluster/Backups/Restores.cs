@@ -18,7 +18,7 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
         using var turn = Requirements.Lock();
         var setup = new SetupSteps(executable, report, progress, time);
         var machine = await ThisMachine.OfSetupAsync(choices.Address, cancel);
-        setup.CheckOptions(choices, machine.Member);
+        await setup.CheckOptionsAsync(choices, machine.Member, cancel);
         if (machine.Fleet.Fence)
         {
             report("fencing is on, so a fleetd without a quorum first stops its units, which can take minutes");

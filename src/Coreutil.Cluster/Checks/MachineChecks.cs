@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using Coreutil.Cluster.Join;
@@ -67,6 +68,14 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
             yield return new(
                 "group", Level.Warning, $"only root can use fleetctl, because the group {group} is gone: add it, or give --group");
         }
+    }
+
+    /// <summary>Only a unit that names such a path fails, and admission warns of that one. So this is advice.</summary>
+    internal static CheckResult[] OfPaths(ImmutableArray<string> lacking)
+    {
+        string names = string.Join(", ", lacking.Select(Path.GetFileName));
+        string text = $"/usr/bin lacks coreutil's {names}. If a unit calls one there, {ProgramLinks.Remedy}";
+        return lacking.IsEmpty ? [] : [new("paths", Level.Warning, text) { IsAdvice = true }];
     }
 
     /// <summary>Any machine may have to take restored data. A cluster without backups needs no restic.</summary>
@@ -210,6 +219,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
             OfStanding(facts, store.Own),
             .. OfRestic(facts.Registry),
             .. running.TryGetValue(store.Own.Id, out var own) ? OfFirewall(own, new()) : [],
+            .. OfPaths(own?.LackingPaths ?? []),
             .. own?.Ingress is { } ingress ? await CheckIngressAsync(ingress, cancel) : [],
             .. PortRules.Check(facts, [store.Own.Address, .. LocalAddress.All().Select(address => $"{address}")], place.Applet),
             .. versions.Select(same => CheckRules.OfVersion(same.Count() == 1 ? same.First() : $"{same.Count()} machines", same.Key)),

@@ -6,22 +6,21 @@ namespace Coreutil.Cluster.Setup;
 /// <summary>The units that make the daily backup of a member.</summary>
 internal static class BackupTimer
 {
-    private const string Service = "coreutil-backup.service";
-    private const string Timer = "coreutil-backup.timer";
-    private const string UnitDirectory = "/etc/systemd/system";
+    public const string Service = "coreutil-backup.service";
+    public const string Timer = "coreutil-backup.timer";
 
     /// <summary>Returns no unit if the administrator has masked the timer.</summary>
     /// <param name="program">The path of the program, if the machine does not have the packaged units. Null: use these units.</param>
     public static ImmutableArray<ConfigUnit> For(bool isWorker, string? program)
     {
-        if (new FileInfo($"{UnitDirectory}/{Timer}").LinkTarget == "/dev/null")
+        if (new FileInfo($"{Installation.UnitDirectory}/{Timer}").LinkTarget == "/dev/null")
         {
             return [];
         }
 
         if (isWorker)
         {
-            bool wasMember = File.Exists($"{UnitDirectory}/timers.target.wants/{Timer}");
+            bool wasMember = File.Exists($"{Installation.UnitDirectory}/timers.target.wants/{Timer}");
             return wasMember ? [new() { Name = Timer, Command = "stop" }, new() { Name = Timer, Command = "disable" }] : [];
         }
 

@@ -31,6 +31,9 @@ internal static class InstalledServices
 
     public static ImmutableArray<string> Names { get; } = [DaemonUnits.Etcd, DaemonUnits.Fleet, Confd];
 
+    public static ImmutableArray<string> PackagedUnits { get; } =
+        [.. Names, DaemonUnits.FleetSocket, BackupTimer.Service, BackupTimer.Timer];
+
     /// <summary>The settings of confd that <see cref="For"/> writes only for an external etcd.</summary>
     public static string ConfdDropIn => $"/etc/systemd/system/{Confd}.d/{DropIn}";
 

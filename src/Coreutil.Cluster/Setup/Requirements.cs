@@ -61,12 +61,16 @@ public static class Requirements
     public static string? FindUnit(string name, string root = "") =>
         _unitDirectories.Select(directory => Path.Combine(root + directory, name)).FirstOrDefault(File.Exists);
 
+    /// <summary>Like <see cref="FindUnit"/>, but it looks behind a file in /etc.</summary>
+    internal static string? FindPackagedUnit(string name) =>
+        _unitDirectories.Skip(1).Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
+
     public static bool IsOurs(string unitFile) => File.ReadAllText(unitFile).Contains("/coreutil ", StringComparison.Ordinal);
 
-    /// <summary>Whether the units of coreutil are installed by a package.</summary>
+    /// <summary>Makes sure that the names of our services are free, or ours.</summary>
     /// <param name="needsEtcd">False with an external etcd, which may have a unit of its own here.</param>
     /// <exception cref="SetupException">Another program has a unit of the same name, or the unit of etcd was left out.</exception>
-    public static bool HasPackagedUnits(bool needsEtcd)
+    public static void CheckUnits(bool needsEtcd)
     {
         var names = needsEtcd ? InstalledServices.Names : InstalledServices.Names.Remove(DaemonUnits.Etcd);
         var found = names.Select(name => FindUnit(name)).OfType<string>().ToArray();
@@ -83,7 +87,5 @@ public static class Requirements
                 "coreutil was installed without etcd, so this machine uses another etcd: name it with --etcd URLS, "
                 + "or after an upgrade run 'systemctl try-restart fleet confd'");
         }
-
-        return found.Length == names.Length && !found.Any(path => path.StartsWith(_unitDirectories[0], StringComparison.Ordinal));
     }
 }

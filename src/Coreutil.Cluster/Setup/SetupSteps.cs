@@ -64,7 +64,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         MemberChoices choices, IPAddress? previous, CancellationToken cancel, Func<Task>? beforeRestart = null)
     {
         var member = InstalledServices.MemberAt(choices.FindAddress(_cluster), Requirements.MachineId());
-        CheckOptions(choices, member);
+        await CheckOptionsAsync(choices, member, cancel);
         var settings = await HostSettings.ReadAsync(cancel);
         var entry = new ClusterEntry(_cluster, member, choices, settings, report, time);
         var way = entry.Decide();
@@ -85,11 +85,12 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         Warn(member, choices, settings);
         var addresses = AddressVariables(member.Address, previous);
         await entry.EnterAsync(way, role => CheckRole(role, member, choices), cancel);
-        string? program = FindProgram();
-        if (program is not null)
-        {
-            await UnpackagedProgram.InstallAsync(executable, changes.IsProgram(program), hasEtcd: _cluster.Etcd is null, cancel);
-        }
+        Requirements.CheckUnits(needsEtcd: _cluster.Etcd is null);
+        var installation = Installation.Find();
+        bool isCurrent = changes.IsProgram(installation.Program);
+        await installation.InstallAsync(executable, isCurrent, hasEtcd: _cluster.Etcd is null, report, cancel);
+        CheckResult.Warn(MachineChecks.OfPaths(ProgramLinks.FindLackingPaths(installation.Program)), report);
+        string? program = installation.ProgramOfOwnUnits;
 
         WriteSettings(choices, _cluster.Etcd);
         TakeProtection(settings);
@@ -123,9 +124,10 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     }
 
     /// <summary>Checks all that does not depend on the machine's role, which only the answer to a join tells.</summary>
-    internal void CheckOptions(MemberChoices choices, ClusterMember member)
+    internal async Task CheckOptionsAsync(MemberChoices choices, ClusterMember member, CancellationToken cancel)
     {
-        CheckProgram(needsEtcd: false);
+        Requirements.CheckUnits(needsEtcd: false);
+        await Installation.Find().RefuseIfSupersededAsync(executable, cancel);
         ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: false);
         if (choices.Metrics is { Length: > 0 } metrics)
         {
@@ -143,9 +145,9 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
     }
 
-    private void CheckRole(Offer role, ClusterMember member, MemberChoices choices)
+    private static void CheckRole(Offer role, ClusterMember member, MemberChoices choices)
     {
-        CheckProgram(needsEtcd: role.Etcd is null);
+        Requirements.CheckUnits(needsEtcd: role.Etcd is null);
         ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: role.Etcd is not null);
         RoleRule.Check(role, choices.EnablesV3, WillHaveIngress(choices), choices.Ports);
     }
@@ -203,25 +205,31 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             return false;
         }
 
-        var store = InstalledServices.For(member, _cluster, FindProgram(), startsConfd: false).Where(unit => unit.Name == DaemonUnits.Etcd);
         bool hasNewRoster = _cluster.Roster is not { } known
             || (known.Own.Id, known.Prefix) != (member.Name, settings.Fleet.EtcdKeyPrefix)
             || (!known.IsAddressLocal && LocalAddress.Has(member.Address));
         return hasNewRoster
             || Edit(InstalledServices.StoreVariables, ContainerAccess.Variable, choices.Bridges) is not null
-            || await changes.ReduceAsync(store, cancel) is [{ Command: "restart" }];
+            || await WillRestartAsync(DaemonUnits.Etcd, member, changes, cancel);
     }
 
     /// <inheritdoc cref="WillRestartMemberAsync"/>
     private async Task<bool> WillRestartFleetAsync(
         ClusterMember member, MemberChoices choices, ServiceChanges changes, CancellationToken cancel)
     {
-        var services = InstalledServices.For(member, _cluster, FindProgram(), startsConfd: false);
-        var fleet = services.Where(unit => unit.Name == DaemonUnits.Fleet);
         return choices.Etcd != EtcdChoices.None
             || !member.Address.Equals(_cluster.Address)
             || FleetVariablesOf(choices).Any(one => Edit(InstalledServices.FleetVariables, one.Name, one.Value) is not null)
-            || await changes.ReduceAsync(fleet, cancel) is [{ Command: "restart" }];
+            || await WillRestartAsync(DaemonUnits.Fleet, member, changes, cancel);
+    }
+
+    private async Task<bool> WillRestartAsync(string service, ClusterMember member, ServiceChanges changes, CancellationToken cancel)
+    {
+        Requirements.CheckUnits(needsEtcd: _cluster.Etcd is null);
+        var installation = Installation.Find();
+        var services = InstalledServices.For(member, _cluster, installation.ProgramOfOwnUnits, startsConfd: false);
+        return installation.UncoversUnit(service)
+            || await changes.ReduceAsync(services.Where(unit => unit.Name == service), cancel) is [{ Command: "restart" }];
     }
 
     private async Task WaitAsync(
@@ -260,23 +268,6 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
 
         _cluster.Protection = Protection.None;
-    }
-
-    /// <summary>Returns the place for the program, or null if a package has installed it.</summary>
-    private string? FindProgram() => CheckProgram(needsEtcd: _cluster.Etcd is null) ? null : UnpackagedProgram.Location;
-
-    /// <summary>Returns true if a package has installed the program and its units.</summary>
-    private bool CheckProgram(bool needsEtcd)
-    {
-        bool isPackaged = Requirements.HasPackagedUnits(needsEtcd);
-        if (isPackaged && executable != InstalledServices.PackagedProgram)
-        {
-            throw new SetupException(
-                $"the services run {InstalledServices.PackagedProgram}, not {executable}: "
-                + "install the new package, then run 'coreutil setup'");
-        }
-
-        return isPackaged;
     }
 
     private async Task ApplyAsync(

@@ -354,7 +354,8 @@ internal sealed class ResourceRun(ConfdSettings settings, IBackend backend, ILog
     private async Task<string?> ExecuteAsync(string command, TimeSpan? timeout, bool isLastTry, CancellationToken cancel)
     {
         log.RunningCommand(command);
-        var result = await ShellCommand.RunAsync(command, settings.Environment, timeout ?? settings.CommandTimeout, time, cancel);
+        var variables = settings.CommandPath is { } path ? settings.Environment.SetItem("PATH", path) : settings.Environment;
+        var result = await ShellCommand.RunAsync(command, variables, timeout ?? settings.CommandTimeout, time, cancel);
         string output = GoQuote.Quote(HideSecrets(result.Output));
         if (result.Failure is null)
         {

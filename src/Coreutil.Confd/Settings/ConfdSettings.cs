@@ -118,4 +118,7 @@ public sealed record ConfdSettings
 
     /// <summary>The environment variables for the env backend, for <c>getenv</c> and for commands.</summary>
     public required ImmutableDictionary<string, string> Environment { get; init; }
+
+    /// <summary>The PATH by which commands find our programs. Null if that of <see cref="Environment"/> does.</summary>
+    public string? CommandPath { get; init; }
 }

@@ -19,9 +19,6 @@ public sealed record Applet
     /// <summary>How arguments are read and help is written. A replacement for an upstream program has that program's style.</summary>
     public CommandLineStyle Style { get; init; } = CommandLineStyle.Modern;
 
-    /// <summary>True if <c>coreutil --install</c> creates a link for the applet.</summary>
-    public bool IsInstalled { get; init; }
-
     /// <summary>True if standard error has only messages, which a terminal gets wrapped. Log lines and commands to copy must stay whole.</summary>
     public bool WrapsMessages { get; init; }
 

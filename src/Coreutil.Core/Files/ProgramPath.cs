@@ -32,7 +32,7 @@ public static class ProgramPath
     }
 
     /// <summary>Nobody has chosen such a directory, so no other user than root may be able to put a program there.</summary>
-    private static bool IsTrusted(string directory)
+    internal static bool IsTrusted(string directory)
     {
         using var held = HeldPath.TryOpenWithin(root: null, directory);
         return held is { IsOurs: true } && ((UnixFileMode)held.Mode & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) == 0;

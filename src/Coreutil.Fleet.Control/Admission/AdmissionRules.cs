@@ -46,6 +46,7 @@ public static class AdmissionRules
         (new LostProtectionRule(), ErrorCode.Conflict),
         (new MembersOnlyRule(), ErrorCode.NoMachine),
         (new OpenPortRule(), ErrorCode.NoMachine),
+        (new ProgramPathRule(), ErrorCode.NoMachine),
     ];
 
     /// <summary>A violation that exists already is only a warning, so that such a cluster can still be deployed and repaired.</summary>

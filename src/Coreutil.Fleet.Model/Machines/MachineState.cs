@@ -73,6 +73,9 @@ public sealed record MachineState
 
     public bool HasRestic { get; init; }
 
+    /// <summary>The paths of our programs in /usr/bin that are missing there, or run another program.</summary>
+    public ImmutableArray<string> LackingPaths { get; init; } = [];
+
     /// <summary>One of <see cref="PackageManagers.Programs"/>. Null if the machine has none, and before 0.6.0.</summary>
     public string? PackageManager { get; init; }
 

@@ -35,6 +35,7 @@ public static class RegistryJson
     private const string DiskMember = "x-disk";
     private const string VitalsMember = "x-vitals";
     private const string ResticMember = "x-restic";
+    private const string PathsMember = "x-lacking-paths";
     private const string PackagesMember = "x-packages";
     private const string FenceMember = "x-fence";
     private const string RebootMember = "x-reboot-required";
@@ -83,6 +84,11 @@ public static class RegistryJson
         if (machine.CanReboot)
         {
             json.WriteBoolean(RebootMember, machine.NeedsReboot);
+        }
+
+        if (!machine.LackingPaths.IsEmpty)
+        {
+            json.WriteStrings(PathsMember, machine.LackingPaths);
         }
 
         if (!machine.DataOf.IsEmpty)
@@ -146,6 +152,7 @@ public static class RegistryJson
         Disk = LocalDisk.Parse(Text(root, DiskMember)),
         DataOf = ReadPairs(root, DataMember),
         HasRestic = root.TryGetProperty(ResticMember, out _),
+        LackingPaths = ReadNames(root, PathsMember) ?? [],
         PackageManager = Text(root, PackagesMember),
         HasFence = root.TryGetProperty(FenceMember, out _),
         CanReboot = root.TryGetProperty(RebootMember, out var required),

@@ -42,11 +42,6 @@ internal sealed class HostRules(SetupPlan plan)
             return null;
         }
 
-        if (host.HasDebianPackage)
-        {
-            return "it has coreutil's Debian package: upgrade that with apt, and leave out --release";
-        }
-
         if (release.FindArchive(host) is null)
         {
             return $"{release.Source.Location} lacks the archive for {host.Processor}, or its checksum: see './build.sh package --arch'";

@@ -49,9 +49,6 @@ internal sealed partial class HostSurvey(RemoteHost host, bool isWorker, string[
 
     public bool HasExternalEtcd => Has("external-etcd");
 
-    /// <summary>Its coreutil is from the Debian package, and not from install.sh.</summary>
-    public bool HasDebianPackage => Has("package");
-
     /// <summary>Null if it has no coreutil.</summary>
     public Version? Version => Version.TryParse(First("version"), out var version) ? version : null;
 

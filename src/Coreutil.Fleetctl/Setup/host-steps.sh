@@ -42,7 +42,6 @@ survey() {
   [ ! -f "$cluster/authority.pem" ] || echo has=ca-key
   [ ! -d "$cluster/etcd" ] || echo has=external-etcd
   [ ! -f "$cluster/trusted.pem" ] || echo "cluster=$(sed /END/q "$cluster/trusted.pem" | tr -d '\n' | sha256sum)"
-  if dpkg -S /usr/bin/coreutil >/dev/null; then echo has=package; fi
   if sha256sum --status -c "$cache/program"; then echo "archive=$(cat "$cache/installed")"; fi
   coreutil setup list | sed '1d; s/^/machine=/'
   grep -h '^FLEET_INGRESS' /etc/default/fleet | tr -d "\"'"

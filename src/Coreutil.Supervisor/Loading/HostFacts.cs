@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Units.Files;
 
@@ -24,7 +25,7 @@ public static class HostFacts
     };
 
     /// <summary>The directories where programs of units are searched. The first one has the installed links to coreutil's programs.</summary>
-    public const string ProgramDirectories = "/opt/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+    public const string ProgramDirectories = $"/opt/bin:{ProgramLinks.DefaultPath}";
 
     /// <summary>
     /// The environment that every unit starts with. The links to coreutil's programs come first in PATH, so that a sidekick finds etcdctl on a bare host.

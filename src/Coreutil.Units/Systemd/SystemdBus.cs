@@ -70,6 +70,12 @@ public sealed class SystemdBus(ImmutableArray<SystemdSocket> sockets, Action<Mes
         static (reply, _) => reply.GetBodyReader().ReadVariantValue().GetUInt32(),
         cancel);
 
+    /// <summary>Reads a property of the manager object that is a list of texts.</summary>
+    public Task<string[]> ReadManagerTextsAsync(string name, CancellationToken cancel) => CallAsync(
+        new(ManagerPath, PropertiesInterface, "Get", [ManagerInterface, name]),
+        static (reply, _) => reply.GetBodyReader().ReadVariantValue().GetArray<string>(),
+        cancel);
+
     public void Dispose()
     {
         _current?.Connection.Dispose();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Units.Files;
 using Tmds.DBus.Protocol;
@@ -35,7 +36,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     private readonly StartResults _starts;
     private readonly SystemdRuns _runs;
     private readonly SystemdEnds _ends;
-    private readonly OomDropIns _dropIns;
+    private readonly DefaultDropIns _dropIns;
     private bool _isHostStopping;
     private TaskCompletionSource _changed = NewSignal();
 
@@ -71,6 +72,15 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
     {
         await CallAsync("reach systemd", "", () => _calls.ListAsync(["-.slice"], cancel));
         SoftReboots = await CallAsync("count its soft reboots", "", () => _calls.CountSoftRebootsAsync(cancel));
+    }
+
+    /// <summary>Lets the services that are loaded from now on find the links to this program in a directory.</summary>
+    public async Task OfferProgramsAsync(string directory, string program, CancellationToken cancel)
+    {
+        const string Name = "PATH=";
+        string[] variables = await CallAsync("read its PATH", "", () => _bus.ReadManagerTextsAsync("Environment", cancel));
+        string? path = Array.Find(variables, variable => variable.StartsWith(Name, StringComparison.Ordinal));
+        _dropIns.SearchPath = ProgramLinks.PutFirst(directory, program, path?[Name.Length..]);
     }
 
     public async Task LoadAsync(string name, string normalisedText, CancellationToken cancel)

@@ -17,7 +17,6 @@ internal static class CloudInitApplet
         ManSection = 8,
         CreateCommand = context => CreateCommand(PlainWriter.Guard(context)),
         Style = GoUsageStyle.Instance,
-        IsInstalled = true,
     };
 
     private static RootCommand CreateCommand(AppletContext context)

@@ -17,7 +17,6 @@ internal static class ConfdApplet
         KeepsUmask = true,
         CreateCommand = CreateCommand,
         Style = new ConfdStyle(),
-        IsInstalled = true,
     };
 
     private static RootCommand CreateCommand(AppletContext context)

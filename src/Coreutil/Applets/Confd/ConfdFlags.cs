@@ -3,6 +3,7 @@ using System.CommandLine;
 using Coreutil.Confd;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Files;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Client;
 
@@ -165,6 +166,7 @@ internal sealed class ConfdFlags
             MetricsFile = Filled(Pick(parsed, _metricsFile, toml.Text("metrics_file"))),
             MetricsAddress = Filled(Pick(parsed, _metricsAddress, toml.Text("metrics_address"))),
             Environment = context.Environment,
+            CommandPath = ProgramLinks.PutFirst(LinkDirectory.Of(context), context.ExecutablePath, context.Variable("PATH")),
         };
         return isForkForm ? OfFork.Apply(settings, parsed, toml) : settings;
 

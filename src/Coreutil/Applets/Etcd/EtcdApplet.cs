@@ -27,7 +27,6 @@ internal static class EtcdApplet
             EtcdFlagValues.Refuse,
             (context, failure) => EtcdCommand.FormatLine(
                 context.Time.GetLocalNow(), LogLevel.Error, "", $"etcdmain: error verifying flags, {failure}. See 'etcd --help'.")),
-        IsInstalled = true,
     };
 
     private static RootCommand CreateCommand(AppletContext context)

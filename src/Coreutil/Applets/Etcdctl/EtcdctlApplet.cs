@@ -15,7 +15,6 @@ internal static class EtcdctlApplet
         KeepsUmask = true,
         CreateCommand = CreateCommand,
         Style = new EtcdctlStyle("etcdctl", "2.3.8"),
-        IsInstalled = true,
     };
 
     private static RootCommand CreateCommand(AppletContext context)

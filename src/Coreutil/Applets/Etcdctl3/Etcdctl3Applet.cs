@@ -19,7 +19,6 @@ internal static class Etcdctl3Applet
         KeepsUmask = true,
         CreateCommand = CreateCommand,
         Style = new Etcdctl3Style(),
-        IsInstalled = true,
     };
 
     private static Command CreateCommand(AppletContext context)

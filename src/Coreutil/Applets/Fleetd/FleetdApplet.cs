@@ -13,7 +13,6 @@ internal static class FleetdApplet
         ManSection = 8,
         CreateCommand = CreateCommand,
         Style = new FleetdCommandLine(),
-        IsInstalled = true,
     };
 
     private static RootCommand CreateCommand(AppletContext context)

@@ -51,6 +51,7 @@ internal static class FleetdCommand
             string file = request.ConfigFile ?? FleetConfig.DefaultFile;
             using var signals = new FleetdSignals(daemon, () => minimum.Follow(Reread(context, request, log)), file, context.Out, log);
             Task[] ofCluster = place is null ? [] : ServeCluster(context, place, daemon, log, cancel);
+            SystemdNotify.Send(context.Variable("NOTIFY_SOCKET"), "READY=1");
             await Task.WhenAny([daemon.WaitForFailureAsync(cancel), signals.RunAsync(cancel), .. ofCluster]);
             if (cancel.IsCancellationRequested)
             {

@@ -51,9 +51,11 @@ internal static class LocalUnitManager
     {
         try
         {
+            string links = UnitPrograms.Provide(context, config.StateDirectory);
             if (manager is SystemdUnitManager systemd)
             {
                 await systemd.PingAsync(cancel);
+                await systemd.OfferProgramsAsync(links, context.ExecutablePath, cancel);
                 return;
             }
 
@@ -63,7 +65,7 @@ internal static class LocalUnitManager
                 StateDirectory = StateDirectoryOf(config),
                 UnitsDirectory = config.UnitsDirectory == FleetConfig.DefaultUnitsDirectory ? null : Path.GetFullPath(config.UnitsDirectory),
                 OpenFiles = openFiles,
-                BinDirectory = LinkDirectory.Of(context),
+                BinDirectory = links,
                 Address = IPAddress.TryParse(config.PublicIp, out var address) ? address : LocalAddress.Main(),
                 EtcdEndpoint = config.EtcdServers.FirstOrDefault(server => !UnixUrl.Is(server)) is { } server ? await ResolveAsync(server, cancel) : store,
             };

@@ -84,6 +84,7 @@ internal static partial class NodeCommand
             var place = NodeRequest.PlaceIn(request.DataDirectory);
             LeaveService.Offer(fleet, context, place, cancel);
             LogUp(log, request.Member.Address, string.Join(',', request.ClientPorts), config.Listen[0]);
+            SystemdNotify.Send(context.Variable("NOTIFY_SOCKET"), "READY=1");
             Func<CancellationToken, Task>[] parts =
             [
                 store.WaitForEndAsync, fleet.WaitForFailureAsync, invitations.RunAsync, RunConfdAsync,
@@ -143,6 +144,8 @@ internal static partial class NodeCommand
         IsWatching = true,
         MetricsFile = request.ConfdMetricsFile,
         Environment = context.Environment.RemoveRange(Watchdog.Variables),
+        CommandPath = ProgramLinks.PutFirst(
+            UnitPrograms.Provide(context, request.DataDirectory), context.ExecutablePath, context.Variable("PATH")),
     };
 
     private static string FormatLine(DateTimeOffset now, LogLevel level, string category, string message) =>

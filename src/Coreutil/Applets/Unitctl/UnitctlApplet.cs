@@ -16,7 +16,6 @@ internal static class UnitctlApplet
         ManSection = 1,
         CreateCommand = CreateCommand,
         Style = new SystemctlStyle(),
-        IsInstalled = true,
         WrapsMessages = true,
     };
 

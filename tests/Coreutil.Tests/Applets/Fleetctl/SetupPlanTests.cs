@@ -18,7 +18,6 @@ public sealed class SetupPlanTests : IDisposable
     [InlineData("n2: it has the machine ID of n1", "", "id=1")]
     [InlineData("would be a downgrade", "version=0.11.0")]
     [InlineData("lacks the archive for aarch64", "processor=aarch64")]
-    [InlineData("Debian package", "has=package")]
     [InlineData("n2: it has the data of an etcd", "", "has=etcd-data")]
     [InlineData("n2: it belongs to another cluster than n1", Down, $"cluster=b;{Down}")]
     [InlineData("n3: it belongs to another cluster than n1", Member, Member, Down)]

@@ -33,6 +33,22 @@ public sealed class MachineRulesTests
         Assert.Equal(expected, _cluster.Judge(kind, Unit("web", Text("v", "Port=auto"))).About("nft is missing"));
     }
 
+    [Theory]
+    [InlineData("ExecStop=-/usr/bin/etcdctl rm /a", "m1", Ruling.Warned)]
+    [InlineData("ExecStart=/bin/sh -c 'true;\\\n /usr/bin/etcdctl ls'", "m1", Ruling.Warned)]
+    [InlineData("ExecStop=/usr/bin/etcdctl rm /a", "m2", Ruling.Accepted)]
+    [InlineData("ExecStop=etcdctl rm /a", "m1", Ruling.Accepted)]
+    [InlineData("ExecStop=/usr/bin/etcdctl3 del /a", "m1", Ruling.Accepted)]
+    [InlineData("ExecStop=/srv/usr/bin/etcdctl rm /a", "m1", Ruling.Accepted)]
+    [InlineData("SyslogIdentifier=/usr/bin/etcdctl", "m1", Ruling.Accepted)]
+    public void A_call_of_our_program_at_a_path_that_its_machine_lacks_is_named(string line, string name, Ruling expected)
+    {
+        _cluster.ChangeMachines("m1", machine => machine with { LackingPaths = ["/usr/bin/etcdctl"] });
+        var unit = Unit("a", $"[Service]\nExecStartPre=/bin/true\n{line}\n[X-Fleet]\nMachineMetadata=name={name}\n");
+
+        Assert.Equal(expected, _cluster.Judge(ProposalKind.Command, unit).About("which is missing or another program"));
+    }
+
     [Fact]
     public void A_container_may_wait_for_the_first_engine_of_the_cluster()
     {

@@ -3,22 +3,24 @@ using Coreutil.Units.Files;
 namespace Coreutil.Units.Systemd;
 
 /// <summary>
-/// Gives services a default of <c>OOMScoreAdjust=</c>. It is a drop-in, because each fleetd knows a loaded file by its hash.
+/// Gives services the defaults of this machine. They are in a drop-in, because each fleetd knows a loaded file by its hash.
 /// </summary>
-internal sealed class OomDropIns(SystemdOptions options)
+internal sealed class DefaultDropIns(SystemdOptions options)
 {
     /// <summary>It comes first, so that the drop-ins of an administrator prevail.</summary>
     private const string FileName = "00-fleet.conf";
 
     private string Links => options.IsUser ? $"{options.Variable("XDG_RUNTIME_DIR")}/systemd/user" : "/run/systemd/system";
 
+    /// <summary>The PATH that finds our programs, or null if systemd's own does.</summary>
+    public string? SearchPath { get; set; }
+
     public void Write(string unit, string text)
     {
-        bool hasOwn =
-            UnitFileParser.Parse(text) is UnitFileResult.Parsed parsed && parsed.File.Value("Service", "OOMScoreAdjust") is not null;
+        string settings = string.Concat(ListSettings(text));
 
         // A fleetd in a container may not see the directory in which systemd has linked the unit.
-        if (options.OomScore is null || hasOwn || UnitName.Suffix(unit) != "service" || !File.Exists($"{Links}/{unit}"))
+        if (settings.Length == 0 || UnitName.Suffix(unit) != "service" || !File.Exists($"{Links}/{unit}"))
         {
             Remove(unit);
             return;
@@ -27,7 +29,7 @@ internal sealed class OomDropIns(SystemdOptions options)
         try
         {
             Directory.CreateDirectory($"{Links}/{unit}.d");
-            File.WriteAllText($"{Links}/{unit}.d/{FileName}", $"[Service]\nOOMScoreAdjust={options.OomScore}\n");
+            File.WriteAllText($"{Links}/{unit}.d/{FileName}", $"[Service]\n{settings}");
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {
@@ -47,6 +49,21 @@ internal sealed class OomDropIns(SystemdOptions options)
         if (!Directory.EnumerateFileSystemEntries(directory).Any())
         {
             Directory.Delete(directory);
+        }
+    }
+
+    private IEnumerable<string> ListSettings(string text)
+    {
+        var file = (UnitFileParser.Parse(text) as UnitFileResult.Parsed)?.File;
+        if (options.OomScore is not null && file?.Value("Service", "OOMScoreAdjust") is null)
+        {
+            yield return $"OOMScoreAdjust={options.OomScore}\n";
+        }
+
+        // Unlike Environment=PATH=, this setting yields to the unit's own PATH, and also finds the first word of an Exec line.
+        if (SearchPath is not null && file?.Value("Service", "ExecSearchPath") is null)
+        {
+            yield return $"ExecSearchPath={SearchPath}\n";
         }
     }
 }
