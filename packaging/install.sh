@@ -11,7 +11,8 @@ usage: install.sh SOURCE [--public-key FILE] [--sha256 SUM] [--without-etcd] [--
 SOURCE is the .tar.gz of coreutil, a directory with it, or the URL of either.
 End the URL of a directory with a slash. It needs the list SHA256SUMS.
 Of several versions in a directory, the highest one is installed.
-The files go to /usr, or to /opt if /usr is read-only.
+The files go to /usr, or to /opt if /usr is read-only. They replace any other
+installation of coreutil, also one in a system extension.
 
   --public-key FILE
                   install only what this key of ssh has signed (needs ssh-keygen)
@@ -27,7 +28,12 @@ TEXT
 # A URL may have a login, which must not reach a log.
 fail() { printf '%s\n' "install.sh: $*" | sed 's#://[^/ ]*@#://#g' >&2; exit 1; }
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
-reload() { if [ -z "$root" ] && [ -d /run/systemd/system ]; then systemctl daemon-reload; fi; }
+
+reload() {
+  if [ -n "$root" ] || [ ! -d /run/systemd/system ]; then return 0; fi
+  [ -z "$extension" ] || systemd-sysext refresh
+  systemctl daemon-reload
+}
 
 # sync_names: waits until the names of the files on standard input are on the disk, or their removal. It syncs each directory above them
 # once, because a sync of the file system would wait for the writes of all programs.
@@ -164,13 +170,14 @@ unpack() {
   check_architecture "$tree/$prefix/bin/coreutil"
   # The recipes are for the computer that deploys them.
   rm -rf "$tree/$prefix/share/doc/coreutil/examples"
+  [ -n "$extension" ] || rm -rf "$tree/$prefix/lib/extension-release.d"
   $has_etcd || find "$tree" \( -name 'etcd*' -o -name '_etcd*' \) ! -name '*.md' -exec rm {} +
   if [ "$prefix" = opt ]; then
     mkdir -p "$tree/etc"
     mv "$tree/opt/lib/systemd" "$tree/etc/"
     find "$tree/etc" -type f -exec sed -i 's#/usr/bin/coreutil#/opt/bin/coreutil#' {} +
   fi
-  if [ -f "$tree/$prefix/lib/coreutil/needrestart.conf" ]; then
+  if [ -z "$extension" ] && [ -f "$tree/$prefix/lib/coreutil/needrestart.conf" ]; then
     mkdir -p "$tree/etc/needrestart/conf.d"
     ln -s "/$prefix/lib/coreutil/needrestart.conf" "$tree/etc/needrestart/conf.d/coreutil.conf"
   fi
@@ -179,6 +186,7 @@ unpack() {
 
 # Flatcar has its own etcdctl and coreos-cloudinit in /usr/bin, which comes before /opt/bin in PATH.
 warn_of_hidden_names() {
+  [ -z "$extension" ] || return 0
   sed -n "s#^$prefix/bin/##p" "$list" | while IFS= read -r name; do
     first=$(command -v "$name") || continue
     if [ "$(readlink -f "$first")" != "$(readlink -f "/$prefix/bin/$name")" ]; then
@@ -187,8 +195,22 @@ warn_of_hidden_names() {
   done
 }
 
+# is_ours FILE: succeeds if some way of installing coreutil has made the file, so that this one may replace it.
+is_ours() {
+  grep -qxF -- "$1" "$work/listed" && return 0
+  # `coreutil setup` and `coreutil --install` keep no list. Their files have our name, lead to our program, or are copies of our units.
+  case /$1/ in */coreutil/*) return 0 ;; esac
+  case /$(readlink "$root/$1") in */coreutil) return 0 ;; esac
+  case $1 in
+    */systemd/system/*) grep -qsxF -- "$(grep '^Description=' "$tree/$1" || echo "$1")" "$root/$1" ;;
+    *) return 1 ;;
+  esac
+}
+
 # is_same_program FILE: an equal program stays, because the services would run a deleted one, which counts as outdated.
-is_same_program() { [ "$1" = "$prefix/bin/coreutil" ] && [ -x "$root/$1" ] && cmp -s "$root/$1" "$root/$1.coreutil-new" 2>/dev/null; }
+is_same_program() {
+  [ "$1" = "$prefix/bin/coreutil" ] && [ ! -L "$root/$1" ] && [ -x "$root/$1" ] && cmp -s "$root/$1" "$root/$1.coreutil-new" 2>/dev/null
+}
 
 install_all() {
   [ -n "$source" ] || fail "the source is missing: name the .tar.gz, a directory with it, or its URL"
@@ -201,8 +223,9 @@ install_all() {
   trap 'exit 130' HUP INT TERM
   fetch
   unpack
+  cat "$list" "$of_dpkg" 2>/dev/null | sed 's#^/##' >"$work/listed"
   while IFS= read -r file; do
-    if exists "$root/$file" && ! grep -qsxF -- "$file" "$list"; then
+    if exists "$root/$file" && ! is_ours "$file"; then
       case $file in *etcd*) advice='use --without-etcd' ;; *) advice='move it away' ;; esac
       fail "$root/$file exists and is not from this script: $advice, or remove the package that has it"
     fi
@@ -225,6 +248,7 @@ install_all() {
   write_list <"$work/files"
   reload
   echo "coreutil is installed in $root/$prefix/bin."
+  if grep -qsx /usr/bin/coreutil "$of_dpkg"; then echo "dpkg still lists the version of its own package."; fi
   [ -n "$root" ] || warn_of_hidden_names
   if [ -z "$root" ] && $has_etcd; then echo "'coreutil setup' starts the services, or restarts them after an upgrade."; fi
 }
@@ -258,7 +282,7 @@ mention_keys() {
 
 purge_all() {
   # A purge may follow a removal, but must not take the keys of a program that was installed in another way.
-  if [ -f "$list" ] || exists "$root/usr/bin/coreutil" || exists "$root/opt/bin/coreutil"; then remove_program; fi
+  if [ -f "$list" ] || [ -e "$root/usr/bin/coreutil" ] || [ -e "$root/opt/bin/coreutil" ]; then remove_program; fi
   delete_keys
   reload
   echo "coreutil and the keys of its cluster were removed. The data of etcd stays in $root/var/lib."
@@ -281,6 +305,7 @@ remove_program() {
   rm "$list"
   sync "${list%/*}"
   rmdir "${list%/*}" 2>/dev/null || true
+  [ -z "$extension" ] || rm -r "$root/${extension:?}"
   find "$root/$prefix/share/doc/coreutil" -depth -type d -exec rmdir {} + 2>/dev/null || true
 }
 
@@ -309,8 +334,14 @@ if $purges; then
 fi
 [ -n "$root" ] || [ "$(id -u)" = 0 ] || fail "permission denied: run this as root"
 
-# The list names the installed files, one per line and relative to the root.
-prefix=usr
+prefix=usr extension=''
 if [ -f "$root/opt/lib/coreutil/installed" ] || { [ -d "$root/usr" ] && [ ! -w "$root/usr" ]; }; then prefix=opt; fi
-list=$root/$prefix/lib/coreutil/installed
+if [ -f "$root/usr/lib/extension-release.d/extension-release.coreutil" ] && [ -e "$root/usr/.systemd-sysext" ]; then
+  extension=etc/extensions/coreutil
+  [ -d "$root/$extension" ] || extension=var/lib/extensions/coreutil
+  [ -d "$root/$extension" ] || fail "coreutil is in the image of a system extension: replace that image, or remove it first"
+  prefix=$extension/usr
+fi
+# The list names the installed files, one per line and relative to the root.
+list=$root/$prefix/lib/coreutil/installed of_dpkg=$root/var/lib/dpkg/info/coreutil.list
 $action

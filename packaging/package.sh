@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# package.sh PROGRAM DIR: writes the archive, the Debian package, the container image and the SBOM to DIR, each with a checksum.
+# package.sh PROGRAM DIR: writes the binary, the archive, the Debian package, the image and the SBOM to DIR, each with a checksum.
 # The same source and tools give the same bytes. All files in the packages have the time SOURCE_DATE_EPOCH, by default that of the last commit.
 # The file PROGRAM.libraries names what the program was linked with. A program of another architecture needs qemu-user in PATH.
 set -euo pipefail
@@ -10,8 +10,8 @@ export LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct
 
 # The field e_machine of the ELF header names the architecture.
 case $(od -An -tx1 -j18 -N1 "$program") in
-  *3e) processor=x86_64 architecture=amd64 runtime=linux-x64 suffix='' ;;
-  *b7) processor=aarch64 architecture=arm64 runtime=linux-arm64 suffix=-arm64 ;;
+  *3e) processor=x86_64 architecture=amd64 of_systemd=x86-64 runtime=linux-x64 suffix='' ;;
+  *b7) processor=aarch64 architecture=arm64 of_systemd=arm64 runtime=linux-arm64 suffix=-arm64 ;;
   *) echo "package.sh: $1 is no program for x86-64 or arm64" >&2; exit 1 ;;
 esac
 libraries=$(<"$program.libraries")
@@ -34,9 +34,17 @@ pack() {
     | tar -C "$1" --format=gnu --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" --no-recursion -c -T -
 }
 
-# The archive contains only files and links. An entry for a directory would change the mode of /usr when the archive is extracted.
+make_binary() { install -m 755 "$program" "$1"; }
+
+# The archive is also a system extension. Its directories have entries, because the merged /usr takes their modes, whatever root's umask is.
 # install.sh makes the link in /etc itself, because it may move /usr to /opt.
-make_archive() { pack "$work/tree" -path "$work/tree/usr/*" -not -type d | gzip -n >"$1"; }
+make_archive() {
+  local root=$work/archive
+  mkdir -p "$root/usr/lib/extension-release.d"
+  cp -a "$work/tree/usr" "$root/"
+  printf 'ID=_any\nARCHITECTURE=%s\n' "$of_systemd" >"$root/usr/lib/extension-release.d/extension-release.coreutil"
+  pack "$root" | gzip -n >"$1"
+}
 
 make_deb() {
   local root=$work/deb size
@@ -77,7 +85,7 @@ mkdir -p "$release"
 packaging/tree.sh "$program" "$work/tree"
 install -m 755 packaging/install.sh "$release/"
 products=(
-  "archive coreutil-$version-$runtime.tar.gz" "deb coreutil_${version}_$architecture.deb"
+  "binary coreutil-$version-$runtime" "archive coreutil-$version-$runtime.tar.gz" "deb coreutil_${version}_$architecture.deb"
   "image coreutil-$version-image$suffix.tar" "sbom coreutil-$version$suffix.cdx.json"
 )
 for product in "${products[@]}"; do

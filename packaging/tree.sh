@@ -6,11 +6,11 @@ program=$(realpath "$1") usr=$(realpath -m "$2")/usr
 cd "$(dirname "$0")/.."
 # The directories of a package need their usual mode, whatever umask the user has.
 umask 022
-links=(etcd etcdctl etcdctl3 fleetd fleetctl confd coreos-cloudinit unitctl)
 
 # The links are in /usr/bin, because units of the CoreOS era call /usr/bin/etcdctl.
 install -D -m 755 "$program" "$usr/bin/coreutil"
-for name in "${links[@]}"; do ln -sfn coreutil "$usr/bin/$name"; done
+${EMULATOR:+"$EMULATOR"} "$usr/bin/coreutil" --install "$usr/bin" --force
+mapfile -t links < <(find "$usr/bin" -maxdepth 1 -lname coreutil -printf '%f\n')
 
 install -D -m 644 -t "$usr/lib/systemd/system" packaging/systemd/*
 ln -sfn etcd.service "$usr/lib/systemd/system/etcd2.service"

@@ -97,7 +97,8 @@ public sealed class PackageTests : IDisposable
         string shown = await Published.ShellAsync($"""
             cd {await Published.Release}
             tar -C {_directory.Path} -xzf coreutil-{version}-linux-x64.tar.gz usr/bin/coreutil
-            {_directory["usr/bin/coreutil"]} --version | sed -n 1p
+            cmp {_directory["usr/bin/coreutil"]} coreutil-{version}-linux-x64
+            ./coreutil-{version}-linux-x64 --version | sed -n 1p
             dpkg-deb --field coreutil_{version}_amd64.deb Version
             tar -xOf coreutil-{version}-image.tar manifest.json | jq -r '.[].RepoTags[]'
             jq -r .metadata.component.version coreutil-{version}.cdx.json

@@ -84,7 +84,7 @@ public sealed class Arm64Tests : IDisposable
             {_arm64} etcd --version | tail -n 1
             """, TimeSpan.FromMinutes(10));
 
-        Assert.Equal("8\narm64\narm64\nMicrosoft.NETCore.App.Runtime.linux-arm64\nglibc\nopenssl\nGo OS/Arch: linux/arm64\n", output);
+        Assert.Equal("10\narm64\narm64\nMicrosoft.NETCore.App.Runtime.linux-arm64\nglibc\nopenssl\nGo OS/Arch: linux/arm64\n", output);
     }
 
     private static void SkipUnlessEmulated() => Assert.SkipUnless(Published.Binary == _arm64, "./build.sh arm64 runs this test");

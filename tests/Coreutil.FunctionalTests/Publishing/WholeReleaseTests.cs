@@ -29,8 +29,9 @@ public sealed class WholeReleaseTests : IDisposable
         string[] packages =
         [
             "install.sh", "coreutil-V-arm64.cdx.json", "coreutil-V-image-arm64.tar", "coreutil-V-image.tar",
-            "coreutil-V-linux-arm64.tar.gz", "coreutil-V-linux-x64.tar.gz", "coreutil-V.cdx.json", "coreutil_V_amd64.deb",
-            "coreutil_V_arm64.deb", "fleetctl-V-macos-arm64.tar.gz", "fleetctl-V-macos-x64.tar.gz",
+            "coreutil-V-linux-arm64", "coreutil-V-linux-arm64.tar.gz", "coreutil-V-linux-x64", "coreutil-V-linux-x64.tar.gz",
+            "coreutil-V.cdx.json", "coreutil_V_amd64.deb", "coreutil_V_arm64.deb", "fleetctl-V-macos-arm64.tar.gz",
+            "fleetctl-V-macos-x64.tar.gz",
         ];
         Assert.Equal(packages, made.TrimEnd().Split(' '));
         Assert.Contains((await Published.ShellAsync("git rev-parse HEAD"))[..7], version, StringComparison.Ordinal);
