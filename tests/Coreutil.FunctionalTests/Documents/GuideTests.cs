@@ -25,7 +25,9 @@ public sealed class GuideTests
         var laptop = await GuideSite.BootLaptopAsync(network, host);
         await laptop.ShellAsync("install -d -o ann ~ann/shop; echo FROM nginx:1.28-alpine >~ann/shop/Dockerfile");
 
-        await FollowAsync(network, "README.md", "docs/guides/applications.md");
+        using var reader = new Reader(network);
+        await reader.FollowAsync("README.md", "From a Dockerfile to HTTPS");
+        await FollowAsync(network, "docs/guides/applications.md");
         await host.ShellAsync("curl -s https://www.example.com/ | grep Welcome");
         await Published.ShellAsync($"cp -a {host.Inside("/root/blog")} {laptop.Inside("/home/ann")}");
         await host.ShellAsync(BackupSite.SetVault);
@@ -97,21 +99,13 @@ public sealed class GuideTests
     public async Task The_one_file_of_the_README_runs_etcd_fleet_and_confd()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.NetworkRoot);
-        var host = await network.BootAsync(1, binds: $"{Published.Binary}:/root/out/coreutil");
-        string section = Page.Read("README.md").Split("## As etcd, fleet and confd")[1].Split("\n## ")[0];
-        var commands = section.Split('\n').Where(line => line.StartsWith("    ", StringComparison.Ordinal));
-        const string AwaitNode = " >log 2>&1 &\nuntil grep -s 'node: up' log; do sleep 0.2; done #";
+        await network.BootAsync(1, binds: [$"{Published.Binary}:/root/out/coreutil", $"{Published.Root}/examples:/root/examples"]);
+        using var reader = new Reader(network);
 
-        await host.ShellAsync($$$"""
-            set -e; cd /root; mkdir -p templates/{conf.d,templates}
-            printf '[Service]\nExecStart=sleep 1000\n' >hello.service
-            printf '[template]\nsrc = "a.tmpl"\ndest = "/root/a.txt"\nkeys = ["/message"]\n' >templates/conf.d/a.toml
-            echo '{{getv "/message"}}' >templates/templates/a.tmpl
-            {{{string.Join('\n', commands).Replace(" &  ", AwaitNode, StringComparison.Ordinal)}}}
-            grep -x hello a.txt
-            fleetctl list-unit-files | grep 'hello.service.*launched.*launched'
-            kill $!; wait $!
-            """);
+        await reader.FollowAsync("README.md", "The one file in /opt/bin");
+
+        await reader.RunAsync("root", "n1", "fleetctl stop hello");
+        await network["n1"].UntilAsync("grep -x 'Hello from nobody' /run/hello.txt && systemctl is-active hello | grep -x inactive");
     }
 
     [Fact]

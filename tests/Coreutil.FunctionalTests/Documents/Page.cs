@@ -46,15 +46,14 @@ internal static partial class Page
             steps[^1] = IsUnfinished(last.Command) ? last with { Command = $"{last.Command}\n{text}" } : last with { Output = $"{last.Output}{text}\n" };
         }
 
-        var (user, host) = steps is [{ Host: "laptop" } first, ..] ? (first.User, first.Host) : ("root", "n1");
-        return [.. steps.Concat(SavedFiles(markdown, user, host)).OrderBy(step => step.Line)];
+        return [.. steps.Concat(SavedFiles(markdown, steps)).OrderBy(step => step.Line)];
     }
 
     /// <summary>Returns the page without the code blocks that its test saves as files.</summary>
     public static string WithoutSavedFiles(string markdown) => SavedFile().Replace(markdown, "");
 
     /// <summary>Returns a command for each code block that follows "Save … as `PATH`:".</summary>
-    private static IEnumerable<Step> SavedFiles(string markdown, string user, string host)
+    private static IEnumerable<Step> SavedFiles(string markdown, List<Step> typed)
     {
         var sections = CodeLines(markdown).ToDictionary(line => line.Number, line => line.Section);
         foreach (Match file in SavedFile().Matches(markdown))
@@ -62,6 +61,8 @@ internal static partial class Page
             var text = file.Groups["text"];
             int number = markdown.AsSpan(0, text.Index).Count('\n') + 1;
             string command = $"install -D -m 644 /dev/stdin {file.Groups["path"].Value} <<'EOF'\n{text.Value}EOF";
+            var first = typed.Find(step => step.Section == sections[number]) ?? typed.FirstOrDefault();
+            var (user, host) = first is { Host: "laptop" } ? (first.User, first.Host) : ("root", "n1");
             yield return new(number, sections[number], user, host, command, "");
         }
     }
