@@ -8,6 +8,7 @@ using Coreutil.FunctionalTests.Failover;
 using Coreutil.FunctionalTests.Firewall;
 using Coreutil.FunctionalTests.Fleet;
 using Coreutil.FunctionalTests.Ingress;
+using Coreutil.FunctionalTests.Installations;
 using Coreutil.FunctionalTests.Laptop;
 using Coreutil.FunctionalTests.Operation;
 using Coreutil.FunctionalTests.Patroni;
@@ -56,6 +57,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(StoryTests), Turn: nameof(NodePorts)),
         new(Pace.Long, typeof(PatroniTests)),
         new(Pace.Long, typeof(SetupTests)),
+        new(Pace.Long, typeof(SidekickStoryTests)),
         new(Pace.Long, typeof(BackupTests)),
         new(Pace.Long, typeof(DatabaseBackupTests)),
         new(Pace.Long, typeof(VolumeMoveTests)),

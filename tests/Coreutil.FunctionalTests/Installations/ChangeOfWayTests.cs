@@ -1,0 +1,151 @@
+using Coreutil.FunctionalTests.Units;
+
+namespace Coreutil.FunctionalTests.Installations;
+
+/// <summary>docs/reference/installations.md: each way of installing can be upgraded by each other one.</summary>
+public sealed class ChangeOfWayTests
+{
+    private const string Binary = "/release/coreutil-*-linux-x64";
+    private const string RunsNewVersion = $"""
+        for unit in etcd fleet confd; do cmp {Binary} /proc/$(systemctl show -p MainPID --value $unit)/exe || exit; done
+        for path in /usr/bin/fleetctl /opt/bin/fleetctl; do [ ! -L $path ] || cmp {Binary} $path || exit; done
+        """;
+
+    private static readonly (Way, Way)[] _ofCi =
+    [
+        (Way.OneFile, Way.Archive), (Way.OneFileBesideReadOnlyUsr, Way.Archive), (Way.OneFileBesideReadOnlyUsr, Way.Extension),
+        (Way.Debian, Way.OneFile), (Way.Extension, Way.Archive),
+    ];
+
+    public static TheoryData<Way, Way> Pairs { get; } =
+    [
+        .. from earlier in (Way[])[Way.OneFile, Way.Extension, Way.Archive, Way.Debian]
+           from later in (Way[])[Way.OneFile, Way.Extension, Way.Archive, Way.Debian]
+           where earlier != later
+           select (earlier, later),
+        (Way.OneFileBesideReadOnlyUsr, Way.Archive),
+        (Way.OneFileBesideReadOnlyUsr, Way.Extension),
+    ];
+
+    [Theory]
+    [MemberData(nameof(Pairs))]
+    [Repetitions]
+    public async Task The_services_and_each_path_run_the_new_version_and_the_units_stay(Way earlier, Way later)
+    {
+        Repetition.LeaveToLongRun(when: !_ofCi.Contains((earlier, later)));
+        await using var network = await HostNetwork.StartAsync();
+        var host = await BootEarlierAsync(network, earlier);
+        await host.ShellAsync("""
+            printf '[Service]\nExecStart=/bin/sleep 1000\n' >/root/a.service
+            PATH=/opt/bin:$PATH; etcdctl set /k v && fleetctl start /root/a.service
+            """);
+        string process = await host.UntilAsync("pgrep -x sleep -P 1");
+        string program = earlier == Way.OneFileBesideReadOnlyUsr && later == Way.Archive ? earlier.Program() : later.Program();
+
+        await host.ShellAsync($"set -e\n{later.Install()}\n{program} setup");
+
+        await host.ShellAsync(RunsNewVersion);
+        Assert.Equal(process, await host.ShellAsync("pgrep -x sleep -P 1"));
+        await host.ShellAsync($"{program} setup 2>&1 | grep -x 'setup: nothing was changed'");
+        await host.RestartAsync();
+        await host.UntilAsync("for unit in etcd etcd2 fleet confd coreutil-backup.timer a; do systemctl is-active $unit || exit; done");
+        await host.ShellAsync(RunsNewVersion);
+        Assert.Equal("v\n", await host.ShellAsync($"{program} etcdctl get /k"));
+    }
+
+    [Fact]
+    public async Task The_archive_takes_the_place_of_an_equal_file_and_of_its_units()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+        await host.ShellAsync($"{Way.OneFile.Install()} && /opt/bin/coreutil setup");
+
+        await host.ShellAsync($"{Way.Archive.Install()} && coreutil setup");
+
+        await host.ShellAsync(RunsNewVersion);
+        Assert.Equal("", await host.ShellAsync("find /opt -type f; find /etc/systemd/system -maxdepth 1 -name 'etcd*.service'"));
+        Assert.Equal("", await host.ShellAsync("find /etc/systemd/system /opt -xtype l -regex '.*\\(etcd\\|fleet\\|confd\\|coreutil\\).*'"));
+    }
+
+    [Fact]
+    public async Task A_leftover_binary_does_not_replace_a_newer_package()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+        await host.ShellAsync($"{Way.Archive.Install()} && {Way.OneFile.Install()}");
+        await host.ShellAsync(@"printf '#!/bin/sh\necho coreutil 99.0.0\n' >/usr/bin/coreutil");
+
+        await SetupTests.RefuseAsync(host, "/opt/bin/coreutil setup", "this machine has 99.0.0: run '/usr/bin/coreutil setup'");
+
+        Assert.Equal("coreutil 99.0.0\n", await host.ShellAsync("coreutil"));
+    }
+
+    [Fact]
+    public async Task Beside_a_read_only_usr_the_names_work_and_setup_and_start_name_the_remedy_for_a_path()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+        await host.ShellAsync($$"""
+            set -e; cd /root
+            {{Ways.ProtectUsr}}
+            {{Way.OneFile.Install()}}
+            printf '[Service]\nExecStartPre=etcdctl set /word 1\nExecStart=/bin/sh -c "etcdctl set /shell 2; sleep 99"\n' >names.service
+            printf '[Service]\nEnvironment=PATH=/own\nExecStart=/bin/sh -c "echo $$PATH >/root/own; /bin/sleep 99"\n' >own.service
+            printf '[Service]\nExecStart=/bin/sleep 99\nExecStop=/usr/bin/etcdctl rm /word\n' >path.service
+            """);
+
+        string setUp = await host.ShellAsync("/opt/bin/coreutil setup 2>&1");
+        string quiet = await host.ShellAsync("cd /root; /opt/bin/fleetctl start names own 2>&1");
+        string warned = await host.ShellAsync("cd /root; /opt/bin/fleetctl start path 2>&1");
+        await host.ShellAsync("""
+            cd /etc/confd; echo '{{getv "/shell"}}' >templates/a
+            printf '[template]\nsrc = "a"\ndest = "/root/a"\nkeys = ["/shell"]\nreload_cmd = "etcdctl set /reloaded 3"\n' >conf.d/a.toml
+            systemctl restart confd
+            """);
+
+        Assert.Matches("/usr/bin lacks coreutil's .*etcdctl.*system extension", setUp);
+        Assert.DoesNotContain("/usr/bin", quiet, StringComparison.Ordinal);
+        Assert.Matches("path.service calls /usr/bin/etcdctl, .* on 10.0.0.1: .*system extension", warned);
+        Assert.Equal("1\n2\n3\n", await host.UntilAsync("for key in word shell reloaded; do /opt/bin/etcdctl get /$key || exit; done"));
+        Assert.Equal("/own\n", await host.ShellAsync("cat /root/own"));
+    }
+
+    [Fact]
+    public async Task Fleetd_and_a_node_tell_systemd_when_they_are_ready()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{Published.Binary}:/root/coreutil");
+        const string Start = "systemd-run -q -p Type=notify -p TimeoutStartSec=30";
+
+        await host.ShellAsync($"""
+            set -e; cd /root
+            {Start} -u node /root/coreutil node --data-dir /root/node
+            printf '[Service]\nExecStart=/bin/sh -c "etcdctl set /by-name 1; sleep 99"\n' >a.service
+            ./coreutil fleetctl --endpoint unix:///root/node/fleet.sock start a.service
+            """);
+        await host.UntilAsync("/root/coreutil etcdctl get /by-name");
+        await host.ShellAsync($"""
+            set -e; systemctl stop node
+            {Start} /root/coreutil etcd --data-dir /root/etcd
+            {Start} /root/coreutil fleetd
+            /root/coreutil fleetctl list-machines
+            """);
+
+        Assert.Equal("", await host.ShellAsync("find /usr/bin -lname '*coreutil'"));
+    }
+
+    /// <summary>An additional byte makes another version of the program.</summary>
+    private static async Task<NspawnHost> BootEarlierAsync(HostNetwork network, Way way)
+    {
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+        string file = way == Way.Extension ? $"/var/lib/extensions/coreutil{way.Program()}" : way.Program();
+        await host.ShellAsync($"""
+            set -e
+            {(way == Way.OneFileBesideReadOnlyUsr ? Ways.ProtectUsr : "")}
+            {way.Install()}
+            echo >>{file}; systemd-sysext refresh
+            {way.Program()} setup
+            """);
+        return host;
+    }
+}
