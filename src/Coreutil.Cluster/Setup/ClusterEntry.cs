@@ -2,6 +2,7 @@ using System.Net;
 using Coreutil.CloudInit;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Linux;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Server;
@@ -167,15 +168,15 @@ internal sealed class ClusterEntry(
         string[] states = units.Length == 0 ? [] : await Systemd.AskAsync(["is-active", "--", .. units], cancel);
         if (states.Length != units.Length)
         {
-            throw new SetupException($"systemd does not say whether units of an earlier cluster still run: see 'systemctl is-active {string.Join(' ', units)}'");
+            string question = ShellWord.InSentence(ShellWord.Line("systemctl is-active", units));
+            throw new SetupException($"systemd does not say whether units of an earlier cluster still run: see {question}");
         }
 
         if (states.Any(state => state is not ("inactive" or "failed")))
         {
             string other = services.Length > 0 ? ", or add --force" : "";
-            throw new SetupException(
-                $"units of an earlier cluster still run here: run 'systemctl stop {string.Join(' ', units)}', "
-                + $"then run this command again{other}");
+            string stop = ShellWord.InSentence(ShellWord.Line("systemctl stop", units));
+            throw new SetupException($"units of an earlier cluster still run here: run {stop}, then run this command again{other}");
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Coreutil.Core.CommandLine;
 using Coreutil.Etcd.Server.Wal;
 
 namespace Coreutil.Etcd.Server.Startup;
@@ -39,10 +40,10 @@ internal static class OriginalData
 
     private static string WayOver(string path, string walPath)
     {
-        string walFlag = walPath == Path.Combine(path, "member", "wal") ? "" : $"--wal-dir {walPath} ";
+        string walFlag = walPath == Path.Combine(path, "member", "wal") ? "" : $"--wal-dir {ShellWord.QuoteIfNeeded(walPath)} ";
         return "which coreutil's etcd cannot read; nothing was changed. "
             + "To take its v3 keys over, start upstream etcd on it, and use 'etcdctl3 copy'. "
-            + $"To take its v2 keys and users over, run: etcdctl import-data {walFlag}{path} NEW-DIRECTORY";
+            + $"To take its v2 keys and users over, run: etcdctl import-data {walFlag}{ShellWord.QuoteIfNeeded(path)} NEW-DIRECTORY";
     }
 
     /// <summary>
