@@ -65,7 +65,7 @@ public sealed class DowngradeTests
     private static async Task<string> ListRunsAsync(NspawnHost[] hosts) => string.Concat(await Task.WhenAll(hosts.Select(host =>
         host.ShellAsync("cd /run/fleet/units; systemctl show -P InvocationID $(ls | grep -E '^(db|web@[0-9])')"))));
 
-    /// <summary>The earlier release would start the database on an empty directory.</summary>
+    /// <summary>A database that waits for its data prevents the way back.</summary>
     private static async Task CheckObstacleAsync(NspawnHost laptop, NspawnHost db)
     {
         await db.ShellAsync("mv /var/lib/db /root/away && systemctl kill db");
@@ -77,15 +77,16 @@ public sealed class DowngradeTests
         await db.UntilAsync("systemctl is-active db && test ! -e /var/lib/fleet/data/guards/db.service/held");
     }
 
-    /// <summary>No watchdog is left, and the units that the later release has loaded survive a restart and a boot.</summary>
+    /// <summary>Each machine keeps its protection, and the units that the later release has loaded survive a restart and a boot.</summary>
     private static async Task CheckEarlierReleaseAsync(NspawnHost laptop, NspawnHost[] hosts)
     {
         await Task.WhenAll(hosts.Select(host => host.TypeAsync($"""
             sleep 20; coreutil --version | grep -F $(/root/earlier/coreutil --version | head -n 1 | cut -d' ' -f2)
             for service in etcd fleet; do {EarlierRelease.RunsInstalled("$(systemctl show -P MainPID $service)")}; done
             test -z "$(journalctl -q -u etcd -u fleet -g '[Ww]atchdog timeout|reception only permitted')"
-            test -z "$(systemctl cat etcd fleet | grep -i watchdog)"
-            test -z "$(find /etc/needrestart -name 'coreutil*'; find /var/lib/coreutil -name spare)"
+            for service in etcd fleet; do systemctl show -P WatchdogUSec $service | grep -xE '[0-9]+s'; done
+            test -f /etc/needrestart/conf.d/coreutil.conf
+            test -f /var/lib/coreutil/cluster/spare
             """)));
         await hosts[0].TypeAsync("systemctl restart db; sleep 1; systemctl is-active db; systemctl restart etcd fleet");
         await hosts[0].RestartAsync();
