@@ -28,6 +28,7 @@ TEXT
 # A URL may have a login, which must not reach a log.
 fail() { printf '%s\n' "install.sh: $*" | sed 's#://[^/ ]*@#://#g' >&2; exit 1; }
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
+leads_to_us() { case /$(readlink "$1") in */coreutil) ;; *) return 1 ;; esac; }
 
 reload() {
   if [ -n "$root" ] || [ ! -d /run/systemd/system ]; then return 0; fi
@@ -200,7 +201,7 @@ is_ours() {
   grep -qxF -- "$1" "$work/listed" && return 0
   # `coreutil setup` and `coreutil --install` keep no list. Their files have our name, lead to our program, or are copies of our units.
   case /$1/ in */coreutil/*) return 0 ;; esac
-  case /$(readlink "$root/$1") in */coreutil) return 0 ;; esac
+  leads_to_us "$root/$1" && return 0
   case $1 in
     */systemd/system/*) grep -qsxF -- "$(grep '^Description=' "$tree/$1" || echo "$1")" "$root/$1" ;;
     *) return 1 ;;
@@ -302,6 +303,10 @@ remove_program() {
   fi
   remove_all <"$list"
   sync_names <"$list"
+  # `coreutil setup` has linked the names in the other directory too.
+  for link in "$root"/opt/bin/* "$root"/usr/bin/*; do
+    if [ -L "$link" ] && [ ! -e "$link" ] && leads_to_us "$link"; then rm "$link" 2>/dev/null || true; fi
+  done
   rm "$list"
   sync "${list%/*}"
   rmdir "${list%/*}" 2>/dev/null || true

@@ -49,11 +49,11 @@ internal sealed record Installation(InstallationKind Kind, string Prefix)
         return isPackaged ? new(InstallationKind.Package, "/usr") : new(InstallationKind.OneFile, "/opt");
     }
 
-    /// <summary>After the installation of a package, PATH may still find the binary that it supersedes.</summary>
+    /// <summary>After an upgrade, PATH may still find a copy of the earlier binary, whose setup would undo it.</summary>
     /// <exception cref="SetupException">The installed program is newer than this one.</exception>
     public async Task RefuseIfSupersededAsync(string executable, CancellationToken cancel)
     {
-        if (Kind == InstallationKind.OneFile || executable == Program)
+        if (executable == Program || FileStatus.Of(Program) is null)
         {
             return;
         }

@@ -6,6 +6,7 @@ namespace Coreutil.FunctionalTests.Installations;
 public sealed class ChangeOfWayTests
 {
     private const string Binary = "/release/coreutil-*-linux-x64";
+    private const string FindBrokenLinks = "find /etc/systemd/system /opt /usr/bin -xtype l | sed -En '/etcd|fleet|confd|coreutil/p'";
     private const string RunsNewVersion = $"""
         for unit in etcd fleet confd; do cmp {Binary} /proc/$(systemctl show -p MainPID --value $unit)/exe || exit; done
         for path in /usr/bin/fleetctl /opt/bin/fleetctl; do [ ! -L $path ] || cmp {Binary} $path || exit; done
@@ -64,20 +65,22 @@ public sealed class ChangeOfWayTests
 
         await host.ShellAsync(RunsNewVersion);
         Assert.Equal("", await host.ShellAsync("find /opt -type f; find /etc/systemd/system -maxdepth 1 -name 'etcd*.service'"));
-        Assert.Equal("", await host.ShellAsync("find /etc/systemd/system /opt -xtype l -regex '.*\\(etcd\\|fleet\\|confd\\|coreutil\\).*'"));
+        Assert.Equal("", await host.ShellAsync(FindBrokenLinks));
+        Assert.Equal("", await host.ShellAsync($"/release/install.sh --uninstall >&2; find /opt -not -type d; {FindBrokenLinks}"));
     }
 
-    [Fact]
-    public async Task A_leftover_binary_does_not_replace_a_newer_package()
+    [Theory]
+    [InlineData(Way.Archive)]
+    [InlineData(Way.OneFile)]
+    public async Task A_leftover_binary_does_not_replace_a_newer_one(Way way)
     {
         await using var network = await HostNetwork.StartAsync();
         var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
-        await host.ShellAsync($"{Way.Archive.Install()} && {Way.OneFile.Install()}");
-        await host.ShellAsync(@"printf '#!/bin/sh\necho coreutil 99.0.0\n' >/usr/bin/coreutil");
+        await host.ShellAsync($@"{way.Install()} && printf '#!/bin/sh\necho coreutil 99.0.0\n' >{way.Program()}");
 
-        await SetupTests.RefuseAsync(host, "/opt/bin/coreutil setup", "this machine has 99.0.0: run '/usr/bin/coreutil setup'");
+        await SetupTests.RefuseAsync(host, $"{Binary} setup", $"this machine has 99.0.0: run '{way.Program()} setup'");
 
-        Assert.Equal("coreutil 99.0.0\n", await host.ShellAsync("coreutil"));
+        Assert.Equal("coreutil 99.0.0\n", await host.ShellAsync(way.Program()));
     }
 
     [Fact]
