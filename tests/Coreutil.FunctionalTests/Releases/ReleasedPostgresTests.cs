@@ -34,7 +34,6 @@ public sealed class ReleasedPostgresTests
         await host.TypeAsync($"""
             {StartBucket}
             {CopyRecipe}
-            coreutil --install /usr/bin
             coreutil setup --address 127.0.0.2
             fleetctl secret set vault </mnt/vault.env
             etcdctl load </mnt/keys

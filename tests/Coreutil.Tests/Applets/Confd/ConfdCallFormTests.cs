@@ -372,7 +372,7 @@ public sealed class ConfdCallFormTests : IDisposable
             Error = error,
             In = TextReader.Null,
             InvokedAs = "confd",
-            ExecutablePath = "",
+            ExecutablePath = "/none/coreutil",
             Environment = environment.Select(line => line.Split('=')).ToImmutableDictionary(parts => parts[0], parts => parts[1]),
         };
         string[] places = ["--confdir", _workshop.Settings.ConfigDirectory, "--config-file", _workshop["confd.toml"]];

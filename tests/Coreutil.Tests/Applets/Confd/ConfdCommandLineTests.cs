@@ -120,7 +120,7 @@ public sealed class ConfdCommandLineTests : IDisposable
             Error = error,
             In = TextReader.Null,
             InvokedAs = "confd",
-            ExecutablePath = "",
+            ExecutablePath = "/none/coreutil",
             Environment = ImmutableDictionary<string, string>.Empty.Add("K", "variable"),
             Time = new EagerTime(),
         };

@@ -98,7 +98,7 @@ public sealed class ConfdFlagsTests : IDisposable
             Error = TextWriter.Null,
             In = TextReader.Null,
             InvokedAs = "confd",
-            ExecutablePath = "",
+            ExecutablePath = "/none/coreutil",
             Environment = ImmutableDictionary<string, string>.Empty.Add("CONFD_CLIENT_CERT", "vcert").Add("CONFD_CLIENT_KEY", "vkey").Add("CONFD_CLIENT_CAKEYS", "vca"),
         };
         return confd.Settings(root.Parse(flags), ConfdToml.Load(_file), context);

@@ -73,7 +73,7 @@ public abstract class SecretStoreBench : IDisposable
             Error = TextWriter.Synchronized(log),
             In = TextReader.Null,
             InvokedAs = "confd",
-            ExecutablePath = "",
+            ExecutablePath = "/none/coreutil",
             Environment = [.. Variables],
         };
         string[] places = ["-confdir", Workshop[""], "-config-file", Workshop["confd.toml"], "-log-level", "debug"];
