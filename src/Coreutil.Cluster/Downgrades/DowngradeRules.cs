@@ -1,7 +1,6 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Cluster.Downgrades;
 
@@ -25,33 +24,6 @@ public static class DowngradeRules
         foreach (var job in registry.Jobs.Values.Where(job => job.Application.NeededRevision > revision))
         {
             yield return $"{job.Name} needs a later release for {job.Application.Used}=: deploy it without that setting, or destroy it";
-        }
-
-        // 0.6.0 would set unknown files aside that this restore has promised to keep.
-        foreach (var run in ClusterState.RunsOf(registry))
-        {
-            yield return $"{run.Title} is under way: wait for its end";
-        }
-
-        // 0.6.0 would let a command begin that a later one has cancelled.
-        foreach (var ticket in registry.Tickets.Values.Where(ticket => ticket.IsWaiting))
-        {
-            yield return $"{ticket.Title} waits for its turn: wait for its end, or interrupt it";
-        }
-    }
-
-    /// <param name="held">The units whose start is refused, because their data has vanished.</param>
-    /// <param name="damage">What this machine's etcd has lost, or null.</param>
-    internal static IEnumerable<string> OfMachine(IEnumerable<string> held, string? damage)
-    {
-        foreach (string unit in held)
-        {
-            yield return $"{unit} waits for its vanished data, and would start without it: restore it first, see 'fleetctl status'";
-        }
-
-        if (damage is not null)
-        {
-            yield return $"etcd would vote although {damage}: wait until it has caught up, see 'journalctl -u etcd'";
         }
     }
 }

@@ -187,9 +187,6 @@ public sealed class ClusterDirectory(string dataDirectory)
         }
     }
 
-    /// <summary>Deletes the spare copy, until the next change of a file makes a new one.</summary>
-    internal void DropSpare() => Spare.Drop();
-
     /// <summary>Copies the files for a backup. The caller syncs their names.</summary>
     internal void CopyTo(string target)
     {

@@ -28,10 +28,6 @@ public sealed class StartGuard(string directory, string program)
 
     public static string DirectoryIn(string stateDirectory) => Path.GetFullPath(Path.Combine(stateDirectory, "data", "guards"));
 
-    /// <summary>Returns the units whose last start was refused.</summary>
-    public static IEnumerable<string> ListHeld(string directory) =>
-        ListFolders(directory).Where(folder => File.Exists(Path.Combine(folder, HeldName))).Select(folder => Path.GetFileName(folder));
-
     /// <summary>Runs before a start. Returns why that must fail, or null.</summary>
     public static string? FindVanished(string folder)
     {

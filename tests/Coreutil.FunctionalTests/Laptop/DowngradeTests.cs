@@ -35,7 +35,6 @@ public sealed class DowngradeTests
         await laptop.TypeAsync(Up);
         await SaveStageAsync(db, "up");
         await laptop.FailsAsync(Earlier, "add --downgrade");
-        await CheckObstacleAsync(laptop, db);
 
         string runs = await ListRunsAsync(hosts);
         await laptop.TypeAsync(Down);
@@ -64,18 +63,6 @@ public sealed class DowngradeTests
 
     private static async Task<string> ListRunsAsync(NspawnHost[] hosts) => string.Concat(await Task.WhenAll(hosts.Select(host =>
         host.ShellAsync("cd /run/fleet/units; systemctl show -P InvocationID $(ls | grep -E '^(db|web@[0-9])')"))));
-
-    /// <summary>A database that waits for its data prevents the way back.</summary>
-    private static async Task CheckObstacleAsync(NspawnHost laptop, NspawnHost db)
-    {
-        await db.ShellAsync("mv /var/lib/db /root/away && systemctl kill db");
-        await db.UntilAsync("ls /var/lib/fleet/data/guards/db.service/held");
-
-        await laptop.FailsAsync(Down, "n1: db.service waits for its vanished data");
-
-        await db.ShellAsync("test -f /var/lib/coreutil/cluster/spare && mv -T /root/away /var/lib/db");
-        await db.UntilAsync("systemctl is-active db && test ! -e /var/lib/fleet/data/guards/db.service/held");
-    }
 
     /// <summary>Each machine keeps its protection, and the units that the later release has loaded survive a restart and a boot.</summary>
     private static async Task CheckEarlierReleaseAsync(NspawnHost laptop, NspawnHost[] hosts)

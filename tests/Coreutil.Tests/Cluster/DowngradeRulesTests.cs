@@ -1,7 +1,6 @@
 using Coreutil.Cluster.Downgrades;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet;
 
 namespace Coreutil.Tests.Cluster;
@@ -33,22 +32,5 @@ public sealed class DowngradeRulesTests
             "db.service needs a later release for CheckPrimary=",
             Assert.Single(DowngradeRules.OfCluster(_cluster.Registry, Revisions.Release05)),
             StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_waiting_command_is_named_and_a_build_is_not()
-    {
-        var tickets = _cluster.Registry.Tickets.Add("1", new("a start", Reservation.Everything)).Add("2", new("a build", Reservation.None));
-
-        var obstacles = DowngradeRules.OfCluster(_cluster.Registry with { Tickets = tickets }, Revisions.Release06);
-
-        Assert.StartsWith("a start waits", Assert.Single(obstacles), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Lost_entries_of_etcd_are_named()
-    {
-        string ofDamage = Assert.Single(DowngradeRules.OfMachine([], "it is short"));
-        Assert.StartsWith("etcd would vote although it", ofDamage, StringComparison.Ordinal);
     }
 }

@@ -36,7 +36,6 @@ internal static class DowngradeCommand
 
             if (!onlyChecks)
             {
-                await DowngradeSteps.PrepareAsync(cancel);
                 await context.Error.WriteLineAsync($"{applet}: this machine is ready for {release}");
             }
         }
