@@ -89,8 +89,7 @@ public sealed class MachinePresenceTests : IAsyncDisposable
 
             await _machine.Time.UntilAwaitedAsync(FakeMachine.Ttl / 4);
             await _machine.RecoverAsync();
-            await Eventually.IsTrueAsync(() => _registrations == outage + 1, "not registered again");
-            Assert.True(_machine.Watch.IsLive);
+            await Eventually.IsTrueAsync(() => _registrations == outage + 1 && _machine.Watch.IsLive, "not live again");
         }
     }
 
@@ -102,8 +101,7 @@ public sealed class MachinePresenceTests : IAsyncDisposable
         Start();
         for (int outage = 1; outage <= 2; outage++)
         {
-            await Eventually.IsTrueAsync(() => _registrations == outage, $"not registered before outage {outage}");
-            Assert.True(_machine.Watch.IsLive);
+            await Eventually.IsTrueAsync(() => _registrations == outage && _machine.Watch.IsLive, $"not live before outage {outage}");
             _machine.Keys.WriteFailure = new Coreutil.Etcd.Client.EtcdUnavailableException(["no leader"]);
             await _machine.Time.PassAsync(FakeMachine.Ttl / 2);
             foreach (int pause in (int[])[1, 2, 4, 4, 4])
