@@ -28,7 +28,6 @@ TEXT
 # A URL may have a login, which must not reach a log.
 fail() { printf '%s\n' "install.sh: $*" | sed 's#://[^/ ]*@#://#g' >&2; exit 1; }
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
-leads_to_us() { case /$(readlink "$1") in */coreutil) ;; *) return 1 ;; esac; }
 
 reload() {
   if [ -n "$root" ] || [ ! -d /run/systemd/system ]; then return 0; fi
@@ -162,6 +161,13 @@ fetch() {
   [ -z "$public_key" ] || echo "${source##*/} is signed by $public_key."
 }
 
+# An upgrade of the extension hides no further program, such as the coreos-cloudinit that Flatcar's own units call.
+spare_foreign_names() {
+  for link in "$tree/$prefix"/bin/*; do
+    if exists "$root/usr/bin/${link##*/}" && ! exists "$root/$prefix/bin/${link##*/}"; then rm "$link"; fi
+  done
+}
+
 # Arranges the files in $work/tree as they will be on the host, and lists them in $work/files.
 unpack() {
   tree=$work/tree
@@ -171,7 +177,7 @@ unpack() {
   check_architecture "$tree/$prefix/bin/coreutil"
   # The recipes are for the computer that deploys them.
   rm -rf "$tree/$prefix/share/doc/coreutil/examples"
-  [ -n "$extension" ] || rm -rf "$tree/$prefix/lib/extension-release.d"
+  if [ -n "$extension" ]; then spare_foreign_names; else rm -rf "$tree/$prefix/lib/extension-release.d"; fi
   $has_etcd || find "$tree" \( -name 'etcd*' -o -name '_etcd*' \) ! -name '*.md' -exec rm {} +
   if [ "$prefix" = opt ]; then
     mkdir -p "$tree/etc"
@@ -201,7 +207,7 @@ is_ours() {
   grep -qxF -- "$1" "$work/listed" && return 0
   # `coreutil setup` and `coreutil --install` keep no list. Their files have our name, lead to our program, or are copies of our units.
   case /$1/ in */coreutil/*) return 0 ;; esac
-  leads_to_us "$root/$1" && return 0
+  case /$(readlink "$root/$1") in */coreutil) return 0 ;; esac
   case $1 in
     */systemd/system/*) grep -qsxF -- "$(grep '^Description=' "$tree/$1" || echo "$1")" "$root/$1" ;;
     *) return 1 ;;
@@ -251,10 +257,11 @@ install_all() {
   echo "coreutil is installed in $root/$prefix/bin."
   if grep -qsx /usr/bin/coreutil "$of_dpkg"; then echo "dpkg still lists the version of its own package."; fi
   [ -n "$root" ] || warn_of_hidden_names
-  if [ -z "$root" ] && $has_etcd; then echo "'coreutil setup' starts the services, or restarts them after an upgrade."; fi
+  if [ "$prefix" = opt ]; then program=/opt/bin/coreutil; else program=coreutil; fi
+  if [ -z "$root" ] && $has_etcd; then echo "'$program setup' starts the services, or restarts them after an upgrade."; fi
 }
 
-# The Debian package gets the next two functions from package.sh, because a purge runs after the package's files are gone.
+# The Debian package gets the next three functions from package.sh, because a purge runs after the package's files are gone.
 delete_keys() {
   backups=$root/var/backups/coreutil
   # The drop-ins name the certificates, so the services would not start with them.
@@ -272,6 +279,21 @@ delete_keys() {
     sync "${path%/*}"
     echo "Deleted $path"
   done
+}
+
+# Deletes the links and units that `coreutil setup` has made for a program that is gone.
+delete_leftovers() {
+  for link in "$root"/opt/bin/* "$root"/usr/bin/*; do
+    if [ -e "$link" ] || [ ! -w "${link%/*}" ]; then continue; fi
+    case /$(readlink "$link") in */coreutil) rm "$link" ;; esac
+  done
+  units=$root/etc/systemd/system
+  if [ ! -e "$root/usr/bin/coreutil" ] && grep -qs '^ExecStart=/usr/bin/coreutil ' "$units/fleet.service"; then
+    for unit in etcd2.service etcd.service fleet.service fleet.socket confd.service coreutil-backup.service coreutil-backup.timer; do
+      if grep -qsE '^Documentation=man:(etcd\(1\)|confd\(1\)|fleetd\(8\)|setup\(8\))$' "$units/$unit"; then rm "$units/$unit"; fi
+    done
+    rm -f "$root/etc/needrestart/conf.d/coreutil-setup.conf"
+  fi
 }
 
 # mention_keys COMMAND: names the command that deletes the keys, if there are any.
@@ -303,14 +325,11 @@ remove_program() {
   fi
   remove_all <"$list"
   sync_names <"$list"
-  # `coreutil setup` has linked the names in the other directory too.
-  for link in "$root"/opt/bin/* "$root"/usr/bin/*; do
-    if [ -L "$link" ] && [ ! -e "$link" ] && leads_to_us "$link"; then rm "$link" 2>/dev/null || true; fi
-  done
   rm "$list"
   sync "${list%/*}"
   rmdir "${list%/*}" 2>/dev/null || true
-  [ -z "$extension" ] || rm -r "$root/${extension:?}"
+  if [ -n "$extension" ]; then rm -r "$root/${extension:?}"; reload; fi
+  delete_leftovers
   find "$root/$prefix/share/doc/coreutil" -depth -type d -exec rmdir {} + 2>/dev/null || true
 }
 

@@ -38,8 +38,10 @@ internal static class LinkInstaller
                 return ExitCode.Failure;
             }
 
-            // The link is relative, so that it survives a move of both, as into an image.
-            string target = Path.GetRelativePath(RealPath(directory)!, context.ExecutablePath);
+            // The link is relative, and prefers a copy beside it, so that it survives a move into an image.
+            string copy = Path.Combine(directory, ProgramLinks.Program);
+            bool hasCopy = new FileInfo(copy) is { Exists: true, LinkTarget: null } && IsSameFile(copy, context.ExecutablePath);
+            string target = hasCopy ? ProgramLinks.Program : Path.GetRelativePath(RealPath(directory)!, context.ExecutablePath);
 
             // Skip the program itself if it has one of the names. A link would replace it and point to itself.
             foreach (string path in names.Select(name => Path.Combine(directory, name)).Where(path => !IsProgram(path, context.ExecutablePath)))

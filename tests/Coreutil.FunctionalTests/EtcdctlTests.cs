@@ -10,6 +10,23 @@ public sealed class EtcdctlTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
+    [Theory]
+    [LoopbackTest]
+    [InlineData("set /m hello world", "hello\n", "ignores the further words")]
+    [InlineData("ls / /m", "", "ignores the further words")]
+    [InlineData("set /m v --ttl -1", "v\n", "never expires")]
+    public async Task What_upstream_drops_in_silence_is_named(string call, string output, string warning)
+    {
+        var (daemon, url) = await Daemon.StartEtcdAsync(_directory["m"]);
+        await using (daemon)
+        {
+            var (code, printed, error) = await ShellAsync(url, $"etcdctl {call}");
+
+            Assert.Equal((0, output), (code, printed));
+            Assert.Contains(warning, error, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task The_documented_examples_work_literally()
     {

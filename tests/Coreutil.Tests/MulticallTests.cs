@@ -92,6 +92,19 @@ public sealed class MulticallTests : IDisposable
         Assert.Equal("the program", await File.ReadAllTextAsync(Path.Combine(_directory, "moved/opt/bin/etcd")));
     }
 
+    [Theory]
+    [InlineData("the binary", "coreutil")]
+    [InlineData("another version", "../binary")]
+    public async Task Install_prefers_an_equal_copy_in_the_directory(string copy, string target)
+    {
+        string bin = Directory.CreateDirectory(Path.Combine(_directory, "bin")).FullName;
+        await File.WriteAllTextAsync($"{bin}/coreutil", copy);
+
+        Assert.Equal((0, "", ""), await RunAsync(["coreutil", "--install", bin]));
+
+        Assert.Equal(target, new FileInfo($"{bin}/etcd").LinkTarget);
+    }
+
     [Fact]
     public async Task Install_mends_a_link_to_a_coreutil_that_is_gone()
     {

@@ -74,7 +74,8 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
     internal static CheckResult[] OfPaths(ImmutableArray<string> lacking)
     {
         string names = string.Join(", ", lacking.Select(Path.GetFileName));
-        string text = $"/usr/bin lacks coreutil's {names}. If a unit calls one there, {ProgramLinks.Remedy}";
+        string text = $"/usr/bin lacks coreutil's {names}, so put the binary's directory first in your shell's PATH. "
+            + $"If a unit calls one in /usr/bin, {ProgramLinks.Remedy}";
         return lacking.IsEmpty ? [] : [new("paths", Level.Warning, text) { IsAdvice = true }];
     }
 

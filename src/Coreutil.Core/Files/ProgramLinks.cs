@@ -14,8 +14,8 @@ public static class ProgramLinks
     public const string DefaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     /// <summary>The next step for a path of <see cref="FindLackingPaths"/>.</summary>
-    public const string Remedy = "write the name without /usr/bin/, or link it there as root with 'coreutil --install /usr/bin', "
-        + "or install coreutil as a system extension if /usr is read-only";
+    public const string Remedy = "write the name without /usr/bin/, or have root install coreutil: "
+        + "the one file in /opt/bin links each free path, and a system extension also covers a read-only /usr or another program";
 
     /// <summary>The applets that get a link.</summary>
     public static ImmutableArray<string> Names { get; } =
@@ -35,14 +35,14 @@ public static class ProgramLinks
         File.Move(staged, path, overwrite: true);
     }
 
-    /// <summary>Links each name that nothing else has in <see cref="SystemDirectory"/>, if this process may write there.</summary>
+    /// <summary>Links each name that nothing else has in the directory, if this process may write there.</summary>
     /// <param name="root">The directory that stands for "/".</param>
-    public static void AddFreePaths(string program, string root = "")
+    public static void AddFreePaths(string program, string directory = SystemDirectory, string root = "")
     {
-        string target = Path.GetRelativePath(SystemDirectory, program);
+        string target = Path.GetRelativePath(directory, program);
         try
         {
-            foreach (string path in Names.Add(Program).Select(name => $"{root}{SystemDirectory}/{name}"))
+            foreach (string path in Names.Add(Program).Select(name => $"{root}{directory}/{name}"))
             {
                 if (!Path.Exists(path) || IsBroken(path))
                 {
@@ -57,7 +57,7 @@ public static class ProgramLinks
     }
 
     /// <summary>Returns the paths in <see cref="SystemDirectory"/> that are missing, or run another program.</summary>
-    /// <inheritdoc cref="AddFreePaths"/>
+    /// <param name="root">The directory that stands for "/".</param>
     public static ImmutableArray<string> FindLackingPaths(string program, string root = "")
     {
         // A package brings its links, and leaves one out only at its owner's wish.

@@ -2,7 +2,7 @@ namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>
 /// Finds the beginning of the first answer in the output of a tunnel. The remote command prints no marker of its own, because a key in
-/// authorized_keys may allow exactly <c>fleetctl fd-forward</c>.
+/// authorized_keys may force the command <c>fleetctl fd-forward</c>.
 /// </summary>
 internal static class FirstAnswer
 {

@@ -105,8 +105,9 @@ internal sealed record SshSettings
     public ImmutableArray<string> StreamThroughTunnel(string target) => ToBastion(["-W", target]);
 
     /// <summary>Returns the ssh arguments for a stream to a unix socket of the bastion. There, fleetctl connects the stream to the socket.</summary>
+    /// <remarks>Beside a read-only /usr, fleetctl is in /opt/bin, which the PATH of such a login lacks.</remarks>
     public ImmutableArray<string> SocketThroughTunnel(string path) =>
-        ToBastion(["-T"]).Add($"fleetctl fd-forward {ShellWord.QuoteIfNeeded(path)}");
+        ToBastion(["-T"]).Add($"PATH=\"$PATH:/opt/bin\" fleetctl fd-forward {ShellWord.QuoteIfNeeded(path)}");
 
     /// <summary>Returns the ssh arguments for a local port that the bastion forwards to a TCP address.</summary>
     public ImmutableArray<string> PortThroughTunnel(int localPort, string target)

@@ -38,7 +38,7 @@ internal sealed class Reader(HostNetwork network) : IDisposable
         string directory = Directory.CreateDirectory(Path.Combine(Published.Root, "out", "pages")).FullName;
         string staged = Path.Combine(directory, network.Name);
         await File.WriteAllLinesAsync(staged, _transcript);
-        File.Move(staged, Path.Combine(directory, string.Join('-', [.. path.Split('/'), .. sections]) + ".txt"), overwrite: true);
+        File.Move(staged, Path.Combine(directory, string.Join('-', [path, .. sections]).Replace('/', '-') + ".txt"), overwrite: true);
         Assert.True(_differences.Count == 0, $"{path} differs from the real output:\n{string.Join('\n', _differences)}");
     }
 

@@ -54,19 +54,57 @@ public sealed class ChangeOfWayTests
         Assert.Equal("v\n", await host.ShellAsync($"{program} etcdctl get /k"));
     }
 
-    [Fact]
-    public async Task The_archive_takes_the_place_of_an_equal_file_and_of_its_units()
+    [Theory]
+    [InlineData(Way.Archive, "/release/install.sh --uninstall")]
+    [InlineData(Way.Debian, "dpkg --remove coreutil")]
+    [InlineData(Way.Extension, "/release/install.sh /release && /release/install.sh --uninstall")]
+    public async Task A_package_takes_the_place_of_an_equal_file_and_its_removal_leaves_nothing(Way way, string remove)
     {
         await using var network = await HostNetwork.StartAsync();
         var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
         await host.ShellAsync($"{Way.OneFile.Install()} && /opt/bin/coreutil setup");
 
-        await host.ShellAsync($"{Way.Archive.Install()} && coreutil setup");
+        await host.ShellAsync($"set -e\n{way.Install()}\ncoreutil setup");
 
         await host.ShellAsync(RunsNewVersion);
-        Assert.Equal("", await host.ShellAsync("find /opt -type f; find /etc/systemd/system -maxdepth 1 -name 'etcd*.service'"));
-        Assert.Equal("", await host.ShellAsync(FindBrokenLinks));
-        Assert.Equal("", await host.ShellAsync($"/release/install.sh --uninstall >&2; find /opt -not -type d; {FindBrokenLinks}"));
+        Assert.Equal("", await host.ShellAsync($"find /opt -type f; {FindBrokenLinks}"));
+        await host.ShellAsync(remove);
+        Assert.Equal("", await host.ShellAsync($"find /opt -not -type d; {FindBrokenLinks}"));
+        Assert.Equal("", (await host.RunAsync("systemctl list-unit-files --no-legend 'etcd*' 'fleet*' 'confd*' 'coreutil*'")).Output);
+    }
+
+    [Fact]
+    public async Task An_upgrade_of_the_extension_hides_no_further_program()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+        await host.ShellAsync($"""
+            set -e; echo own >/usr/bin/coreos-cloudinit
+            {Way.Extension.Install()}
+            rm /var/lib/extensions/coreutil/usr/bin/coreos-cloudinit; systemd-sysext refresh
+            """);
+
+        await host.ShellAsync(Way.Archive.Install());
+
+        Assert.Equal("own\n", await host.ShellAsync("head -c 9 /usr/bin/coreos-cloudinit"));
+    }
+
+    [Fact]
+    public async Task A_node_in_opt_gives_its_programs_to_a_unit_of_another_user()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+
+        await host.ShellAsync($"""
+            set -e; cd /root
+            {Ways.ProtectUsr}
+            {Way.Node.Install()}
+            systemd-run -p Type=notify /opt/bin/coreutil node --data-dir /root/node
+            printf '[Service]\nUser=nobody\nExecStart=/bin/sh -c "etcdctl set /by-name 1; sleep 99"\n' >a.service
+            /opt/bin/fleetctl --endpoint unix:///root/node/fleet.sock start a.service
+            """);
+
+        Assert.Equal("1\n", await host.UntilAsync("/opt/bin/etcdctl get /by-name"));
     }
 
     [Theory]
@@ -111,6 +149,11 @@ public sealed class ChangeOfWayTests
         Assert.Matches("path.service calls /usr/bin/etcdctl, .* on 10.0.0.1: .*system extension", warned);
         Assert.Equal("1\n2\n3\n", await host.UntilAsync("for key in word shell reloaded; do /opt/bin/etcdctl get /$key || exit; done"));
         Assert.Equal("/own\n", await host.ShellAsync("cat /root/own"));
+        await host.ShellAsync("""
+            set -e; systemctl start ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
+            cd /root/.ssh; cp id_ed25519.pub authorized_keys; ssh-keyscan 10.0.0.1 >known_hosts
+            HOME=/root /opt/bin/fleetctl --tunnel root@10.0.0.1 list-machines
+            """);
     }
 
     [Fact]

@@ -11,6 +11,10 @@ public sealed partial class EtcdctlCasesTests : IDisposable
     private static readonly Dictionary<string, Func<Printed, Printed>> _corrections = new()
     {
         ["unknown-command"] = recorded => new(3, "", recorded.Output),
+        ["set-extra-args-ignored"] = recorded => recorded with
+        {
+            Error = "etcdctl: warning: set takes only <key> <value>, and ignores the further words: quote a text with blanks\n",
+        },
         ["unknown-flag"] = recorded => Refused(recorded, "flag provided but not defined: -frob"),
         ["set-ttl-bad"] = recorded => Refused(recorded, "invalid value \"abc\" for flag -ttl: parse error"),
         ["timeout-flags"] = recorded => Refused(recorded, "invalid value \"bogus\" for flag -timeout: time: invalid duration \"bogus\""),

@@ -82,6 +82,7 @@ internal sealed class EtcdctlSession(AppletContext context)
     {
         command.SetAction((parsed, cancel) =>
         {
+            WarnOfIgnored(parsed, command);
             return TryAsync(() => WithinTotalTimeoutAsync(parsed, limit => OnClientAsync(parsed, RunAsync, limit, limit), cancel), cancel);
 
             async Task<int> RunAsync(EtcdctlClient client, CancellationToken limit)
@@ -206,6 +207,23 @@ internal sealed class EtcdctlSession(AppletContext context)
             {
                 throw EtcdctlFailure.BadArguments(EtcdctlConnection.Lines(failure));
             }
+        }
+    }
+
+    /// <summary>Names what upstream etcdctl drops in silence. The result stays that of upstream.</summary>
+    private void WarnOfIgnored(ParseResult parsed, Command command)
+    {
+        var words = (Argument<string[]>)command.Arguments[0];
+        int used = words.HelpName!.Split(' ').Length;
+        if (parsed.GetRequiredValue(words).Length > used)
+        {
+            context.Error.WriteLine(
+                $"etcdctl: warning: {command.Name} takes only {words.HelpName}, and ignores the further words: quote a text with blanks");
+        }
+
+        if (command.Options.FirstOrDefault(option => option.Name == "--ttl") is Option<long> ttl && parsed.GetValue(ttl) < 0)
+        {
+            context.Error.WriteLine("etcdctl: warning: with a negative --ttl the key never expires: give the seconds that it has left");
         }
     }
 

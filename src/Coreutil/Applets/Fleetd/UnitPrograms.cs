@@ -12,15 +12,20 @@ internal static class UnitPrograms
     /// <summary>Adds the missing links, and returns the directory for the units' PATH.</summary>
     public static string Provide(AppletContext context, string stateDirectory)
     {
-        if (_installed.Contains(Path.GetDirectoryName(context.ExecutablePath)))
+        string home = Path.GetDirectoryName(context.ExecutablePath)!;
+        if (_installed.Contains(home))
         {
             ProgramLinks.AddFreePaths(context.ExecutablePath);
+            if (!HasLinks(home))
+            {
+                ProgramLinks.AddFreePaths(context.ExecutablePath, home);
+            }
         }
 
         string beside = LinkDirectory.Of(context);
-        if (File.Exists(Path.Combine(beside, "fleetctl")))
+        if (Array.Find([beside, home], HasLinks) is { } found)
         {
-            return beside;
+            return found;
         }
 
         string own = Path.GetFullPath(Path.Combine(stateDirectory, "bin"));
@@ -40,4 +45,7 @@ internal static class UnitPrograms
             return beside;
         }
     }
+
+    /// <summary>Each installation has this link, also one without etcd.</summary>
+    private static bool HasLinks(string directory) => File.Exists(Path.Combine(directory, "fleetctl"));
 }

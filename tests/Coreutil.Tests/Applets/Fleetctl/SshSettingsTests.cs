@@ -84,6 +84,7 @@ public sealed class SshSettingsTests
         var settings = _settings with { Tunnel = "bastion" };
 
         Assert.EndsWith("-W 10.0.0.1:49153 -p 22 -- bastion", string.Join(' ', settings.StreamThroughTunnel("10.0.0.1:49153")), StringComparison.Ordinal);
-        Assert.EndsWith("-T -p 22 -- bastion fleetctl fd-forward /var/run/fleet.sock", string.Join(' ', settings.SocketThroughTunnel("/var/run/fleet.sock")), StringComparison.Ordinal);
+        const string Forward = "PATH=\"$PATH:/opt/bin\" fleetctl fd-forward /var/run/fleet.sock";
+        Assert.EndsWith($"-T -p 22 -- bastion {Forward}", string.Join(' ', settings.SocketThroughTunnel("/var/run/fleet.sock")), StringComparison.Ordinal);
     }
 }

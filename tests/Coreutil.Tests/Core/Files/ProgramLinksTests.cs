@@ -29,7 +29,7 @@ public sealed class ProgramLinksTests : IDisposable
         File.CreateSymbolicLink($"{_root}/usr/bin/etcd", "/not/mounted/etcd");
         File.CreateSymbolicLink($"{_root}/usr/bin/confd", "/gone/coreutil");
 
-        ProgramLinks.AddFreePaths(Program, _root);
+        ProgramLinks.AddFreePaths(Program, root: _root);
 
         Assert.Equal(["/usr/bin/etcd", "/usr/bin/etcdctl"], ProgramLinks.FindLackingPaths(Program, _root));
         Assert.Equal("../../opt/bin/coreutil", new FileInfo($"{_root}/usr/bin/confd").LinkTarget);
@@ -41,7 +41,7 @@ public sealed class ProgramLinksTests : IDisposable
     {
         Directory.Delete($"{_root}/usr/bin");
 
-        ProgramLinks.AddFreePaths(Program, _root);
+        ProgramLinks.AddFreePaths(Program, root: _root);
 
         Assert.Equal(ProgramLinks.Names.Length, ProgramLinks.FindLackingPaths(Program, _root).Length);
     }
@@ -61,7 +61,7 @@ public sealed class ProgramLinksTests : IDisposable
         }
         else if (etcdctl == "ours")
         {
-            ProgramLinks.AddFreePaths(Program, _root);
+            ProgramLinks.AddFreePaths(Program, root: _root);
         }
 
         Assert.Equal(comesFirst ? $"{_root}/opt/bin:{_root}/usr/bin" : null, PutFirst());
