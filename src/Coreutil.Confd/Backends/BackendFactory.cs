@@ -82,11 +82,11 @@ internal static class BackendFactory
         }
 
         string? tokenFile = settings.Backend == "consul" ? settings.Environment.GetValueOrDefault(ConsulToken.FileVariable) : null;
-        return new GuardedBackend(backend, RefusalsOf(time, tokenFile, settings.ClientCertificate), time);
+        return new GuardedBackend(backend, RefusalsOf(settings, time, tokenFile, settings.ClientCertificate), time);
     }
 
-    private static RefusedCredentials RefusalsOf(TimeProvider time, params string?[] files) =>
-        new([.. files.OfType<string>().Where(file => file.Length > 0)], time);
+    private static RefusedCredentials RefusalsOf(ConfdSettings settings, TimeProvider time, params string?[] files) =>
+        new([.. files.OfType<string>().Where(file => file.Length > 0)], settings.IsOneTime, time);
 
     private static IBackend CreateUnguarded(ConfdSettings settings, ImmutableArray<string> nodes, ILogger log, TimeProvider time)
     {
@@ -132,7 +132,7 @@ internal static class BackendFactory
             _ => null,
         };
         var store = new VaultStore(client, settings.AllowsUnlisted, mask, WarnOnce(log), time);
-        return new(store, RefusalsOf(time, fileOfLogin), mask, settings.Interval, time);
+        return new(store, RefusalsOf(settings, time, fileOfLogin), mask, settings.Interval, time);
     }
 
     private static SecretBackend CreateSsm(ConfdSettings settings, ILogger log, TimeProvider time)
@@ -141,7 +141,8 @@ internal static class BackendFactory
         var profiles = new AwsProfiles(environment);
         AwsSdk.Prepare(environment, profiles);
         var client = new SsmClient(new AwsSources(environment, profiles, mask, warn), mask, log.CredentialsChosen, time);
-        var refused = RefusalsOf(time, environment.CredentialsFile, environment.ConfigFile, environment[AwsEnvironment.TokenFileVariable]);
+        var refused = RefusalsOf(
+            settings, time, environment.CredentialsFile, environment.ConfigFile, environment[AwsEnvironment.TokenFileVariable]);
         return new(new SsmStore(client, settings.AllowsUnlisted, mask, warn), refused, mask, settings.Interval, time);
     }
 

@@ -7,7 +7,8 @@ namespace Coreutil.Confd.Backends.Remote;
 
 /// <summary>Keeps refused credentials away from the server until it has forgotten them, or one of their files changes.</summary>
 /// <param name="files">Those from which credentials are read while confd runs.</param>
-internal sealed class RefusedCredentials(ImmutableArray<string> files, TimeProvider time)
+/// <param name="isOneTime">confd may end before the pause does, so it promises no further attempt.</param>
+internal sealed class RefusedCredentials(ImmutableArray<string> files, bool isOneTime, TimeProvider time)
 {
     /// <summary>The pause doubles twice, so that a few hosts with the same login still leave the server a quiet time.</summary>
     private const int LargestFactor = 4;
@@ -43,10 +44,10 @@ internal sealed class RefusedCredentials(ImmutableArray<string> files, TimeProvi
     /// <summary>Remembers the refusal of a watch.</summary>
     public void Note(string reason) => Remember(CredentialRefusal.Uncounted, new(reason) { MayPass = true });
 
-    private static ConfdException Explain(Hold hold)
+    private ConfdException Explain(Hold hold)
     {
         string next = $"confd tries these credentials again {GoDuration.Format(hold.Pause)} after their refusal, or at its next start";
-        return new($"{hold.Failure.Message}. {next}", hold.Failure) { MayPass = hold.Failure.MayPass };
+        return new(isOneTime ? hold.Failure.Message : $"{hold.Failure.Message}. {next}", hold.Failure) { MayPass = hold.Failure.MayPass };
     }
 
     private static string ReadIfPossible(string file)

@@ -1,5 +1,4 @@
 using Amazon.Runtime;
-using Amazon.Runtime.CredentialManagement;
 using Amazon.SecurityToken;
 using Amazon.SecurityToken.Model;
 using Coreutil.Confd.Backends.Remote;
@@ -10,17 +9,18 @@ namespace Coreutil.Confd.Backends.Ssm;
 /// The role of a profile. The SDK's own class cannot serve in a native program, because it does not tell a registered client of STS which
 /// credentials shall sign the request.
 /// </summary>
-internal sealed class AssumedRole(AWSCredentials source, CredentialProfileOptions options, SecretMask mask) : RefreshingAWSCredentials
+internal sealed class AssumedRole(AWSCredentials source, AwsProfile profile, SecretMask mask) : RefreshingAWSCredentials
 {
     protected override async Task<CredentialsRefreshState> GenerateNewCredentialsAsync()
     {
-        var signer = new FetchedKeys(await source.GetCredentialsAsync(), $"the source of {options.RoleArn}", mask);
+        string? role = profile["role_arn"];
+        var signer = new FetchedKeys(await source.GetCredentialsAsync(), $"the source of {role}", mask);
         using var sts = new AmazonSecurityTokenServiceClient(signer, AwsSdk.Configure(new AmazonSecurityTokenServiceConfig()));
         var request = new AssumeRoleRequest
         {
-            RoleArn = options.RoleArn,
-            RoleSessionName = options.RoleSessionName ?? "confd",
-            ExternalId = options.ExternalID,
+            RoleArn = role,
+            RoleSessionName = profile["role_session_name"] ?? "confd",
+            ExternalId = profile["external_id"],
         };
         var keys = (await sts.AssumeRoleAsync(request)).Credentials;
         return keys?.Expiration is { } expiry

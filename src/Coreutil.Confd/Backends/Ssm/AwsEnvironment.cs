@@ -7,9 +7,8 @@ namespace Coreutil.Confd.Backends.Ssm;
 internal sealed class AwsEnvironment(ImmutableDictionary<string, string> variables)
 {
     public const string CredentialsFileVariable = "AWS_SHARED_CREDENTIALS_FILE";
+    public const string ConfigFileVariable = "AWS_CONFIG_FILE";
     public const string TokenFileVariable = "AWS_WEB_IDENTITY_TOKEN_FILE";
-
-    private const string ConfigFileVariable = "AWS_CONFIG_FILE";
 
     /// <summary>Null unless a variable chooses a profile.</summary>
     public string? NamedProfile => this["AWS_PROFILE"] ?? this["AWS_DEFAULT_PROFILE"];
@@ -48,7 +47,7 @@ internal sealed class AwsEnvironment(ImmutableDictionary<string, string> variabl
         }
     }
 
-    /// <summary>The SDK would read the usual file in place of a missing one.</summary>
+    /// <summary>A missing file would count as an empty one.</summary>
     public void RequireNamedFile(string variable)
     {
         if (this[variable] is { } file && !File.Exists(file))

@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using System.Net;
 using Amazon;
 using Amazon.Runtime;
+using Amazon.Runtime.CredentialManagement;
 using Amazon.RuntimeDependencies;
 using Amazon.SecurityToken;
 using Amazon.SSO;
@@ -15,13 +17,26 @@ internal static class AwsSdk
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>Each of these settings of a profile has a variable of the same name, in capitals and after AWS_.</summary>
+    private static readonly ImmutableArray<string> _settingsOfEndpoints =
+    [
+        "endpoint_url", "ignore_configured_endpoint_urls", "use_fips_endpoint", "use_dualstack_endpoint",
+        "ec2_metadata_service_endpoint", "ec2_metadata_service_endpoint_mode",
+    ];
+
     /// <exception cref="ConfdException">The variables or the files are unusable, or name no region.</exception>
     public static void Prepare(AwsEnvironment environment, AwsProfiles profiles)
     {
         environment.Export();
+        HideFiles(environment);
+        var profile = profiles.Find(environment.Profile);
+        if (profile is not null)
+        {
+            ExportEndpoints(profile, environment, profiles);
+        }
 
         // The SDK would ask the metadata service for a missing region.
-        Environment.SetEnvironmentVariable("AWS_REGION", ReadRegion(environment, profiles));
+        Environment.SetEnvironmentVariable("AWS_REGION", ReadRegion(profile, environment, profiles));
         HttpClient.DefaultProxy = new RemoteProxy(HttpClient.DefaultProxy);
 
         // A native program cannot load these by reflection. Their requests need no signature.
@@ -43,13 +58,54 @@ internal static class AwsSdk
         return config;
     }
 
-    private static string ReadRegion(AwsEnvironment environment, AwsProfiles profiles)
+    /// <summary>
+    /// Keeps the SDK from reading the files too, because it fails on lines that AWS's other tools accept. It remembers the first place
+    /// of config that it sees, so a credential_process still gets the real one.
+    /// </summary>
+    private static void HideFiles(AwsEnvironment environment)
     {
-        // The profile is read in any case, because the SDK cannot recover from a file that is malformed at its first look.
-        string? ofProfile = profiles.Find(environment.Profile)?.Region?.SystemName;
-        string region = environment["AWS_REGION"] ?? environment["AWS_DEFAULT_REGION"] ?? ofProfile
-            ?? throw new ConfdException(
+        const string EmptyFile = "/dev/null";
+        Environment.SetEnvironmentVariable(AwsEnvironment.ConfigFileVariable, EmptyFile);
+        AWSConfigs.AWSProfilesLocation = EmptyFile;
+        _ = new SharedCredentialsFile();
+        Environment.SetEnvironmentVariable(AwsEnvironment.ConfigFileVariable, environment.ConfigFile);
+    }
+
+    /// <summary>Each variable of the user goes before the profile.</summary>
+    private static void ExportEndpoints(AwsProfile profile, AwsEnvironment environment, AwsProfiles profiles)
+    {
+        if (environment["AWS_ENDPOINT_URL"] is null && profile.Find("services") is { } services)
+        {
+            foreach (var setting in profiles.ReadSection("services", services))
+            {
+                if (setting is { Name: "endpoint_url", Parent: { } service })
+                {
+                    ExportIfUnset($"endpoint_url_{service.Name}", setting.Value);
+                }
+            }
+        }
+
+        foreach (string name in _settingsOfEndpoints)
+        {
+            ExportIfUnset(name, profile[name]);
+        }
+    }
+
+    private static void ExportIfUnset(string setting, string? value)
+    {
+        string variable = $"AWS_{setting.ToUpperInvariant()}";
+        Environment.SetEnvironmentVariable(variable, Environment.GetEnvironmentVariable(variable) ?? value);
+    }
+
+    private static string ReadRegion(AwsProfile? profile, AwsEnvironment environment, AwsProfiles profiles)
+    {
+        if ((environment["AWS_REGION"] ?? environment["AWS_DEFAULT_REGION"] ?? profile?["region"]) is not { } region)
+        {
+            profiles.RequireNamedProfile();
+            throw new ConfdException(
                 $"ssm: no region is set, also not by a profile {environment.Profile}: set AWS_REGION, for example to eu-west-1");
+        }
+
         return region.All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '-')
             ? region
             : throw new ConfdException($"ssm: {GoQuote.Quote(region)} is no region: set AWS_REGION to a name such as eu-west-1");

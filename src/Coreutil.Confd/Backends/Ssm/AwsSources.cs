@@ -1,7 +1,7 @@
 using Amazon.Runtime;
-using Amazon.Runtime.CredentialManagement;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
+using Coreutil.Core.Go;
 
 namespace Coreutil.Confd.Backends.Ssm;
 
@@ -22,11 +22,7 @@ internal sealed class AwsSources(AwsEnvironment environment, AwsProfiles profile
     /// <exception cref="ConfdException">The choice cannot be honoured.</exception>
     public AwsSource Choose()
     {
-        if (environment.NamedProfile is { } named && profiles.Find(named) is null)
-        {
-            throw new ConfdException($"ssm: the profile {named} is not in {profiles.Places}: correct AWS_PROFILE") { MayPass = true };
-        }
-
+        profiles.RequireNamedProfile();
         if (OfVariables() is { } ofVariables)
         {
             return BeforeNamedProfile(ofVariables);
@@ -45,6 +41,26 @@ internal sealed class AwsSources(AwsEnvironment environment, AwsProfiles profile
     private static AWSCredentials KeysOf(string id, string secret, string? token) =>
         string.IsNullOrEmpty(token) ? new BasicAWSCredentials(id, secret) : new SessionAWSCredentials(id, secret, token);
 
+    /// <summary>Keys and their token count only together in one file. Returns null if it has no keys.</summary>
+    private static AWSCredentials? KeysOf(List<AwsSetting> settings)
+    {
+        var (id, secret) = (Find("aws_access_key_id"), Find("aws_secret_access_key"));
+        if ((id ?? secret) is not { } part)
+        {
+            return null;
+        }
+
+        if (id is null || secret is null)
+        {
+            string missing = id is null ? "aws_access_key_id" : "aws_secret_access_key";
+            throw new ConfdException($"ssm: {part.Place}: the profile has a part of the keys, but no {missing}: add it");
+        }
+
+        return KeysOf(id.Value, secret.Value, (Find("aws_session_token") ?? Find("aws_security_token"))?.Value);
+
+        AwsSetting? Find(string name) => settings.Find(setting => setting.Name == name);
+    }
+
     /// <summary>Keys go before a profile in all of AWS's tools, unless the profile makes them the source of its role.</summary>
     private AwsSource BeforeNamedProfile(AwsSource ofVariables)
     {
@@ -53,7 +69,7 @@ internal sealed class AwsSources(AwsEnvironment environment, AwsProfiles profile
             return ofVariables;
         }
 
-        if (profiles.Find(named)?.Options.CredentialSource == "Environment" && OfProfile() is { } ofRole)
+        if (profiles.Find(named)?["credential_source"] == "Environment" && OfProfile() is { } ofRole)
         {
             return ofRole;
         }
@@ -101,13 +117,13 @@ internal sealed class AwsSources(AwsEnvironment environment, AwsProfiles profile
     private AwsSource? OfProfile()
     {
         string name = environment.Profile;
-        if (!profiles.ChoosesIdentity(name) || profiles.Find(name) is not { } profile)
+        if (profiles.FindWithIdentity(name) is not { } profile)
         {
             return null;
         }
 
-        string role = profile.Options.RoleArn is { Length: > 0 } arn ? $"the role {arn} of " : "";
-        string advice = profile.Options.SsoRoleName is null ? $"check it in {profiles.Places}" : $"run aws sso login --profile {name}";
+        string role = profile["role_arn"] is { } arn ? $"the role {arn} of " : "";
+        string advice = profile["sso_role_name"] is null ? $"check it in {profiles.Places}" : $"run aws sso login --profile {name}";
         return new($"{role}the profile {name}", () => Open(profile, [])) { Advice = advice };
     }
 
@@ -126,17 +142,16 @@ internal sealed class AwsSources(AwsEnvironment environment, AwsProfiles profile
     }
 
     /// <param name="dependants">The profiles that have this one as their source.</param>
-    private AWSCredentials Open(CredentialProfile profile, HashSet<string> dependants)
+    private AWSCredentials Open(AwsProfile profile, HashSet<string> dependants)
     {
-        var options = profile.Options;
-        if (string.IsNullOrEmpty(options.RoleArn) || !string.IsNullOrEmpty(options.WebIdentityTokenFile))
+        if (profile["role_arn"] is null || profile["web_identity_token_file"] is not null)
         {
-            return AWSCredentialsFactory.GetAWSCredentials(profile, profile.CredentialProfileStore);
+            return OpenWithoutSource(profile);
         }
 
-        if (!string.IsNullOrEmpty(options.MfaSerial))
+        if (profile.Find("mfa_serial") is { } device)
         {
-            throw new ConfdException($"ssm: the profile {profile.Name} has an mfa_serial, but confd cannot ask for a code: remove it");
+            throw new ConfdException($"ssm: {device.Place}: the profile has an mfa_serial, but confd cannot ask for a code: remove it");
         }
 
         if (!dependants.Add(profile.Name))
@@ -144,20 +159,66 @@ internal sealed class AwsSources(AwsEnvironment environment, AwsProfiles profile
             throw new ConfdException($"ssm: the source_profile of {profile.Name} leads in a circle: end it at a profile that has keys");
         }
 
-        return new AssumedRole(OpenSourceOf(profile, dependants), options, mask);
+        return new AssumedRole(OpenSourceOf(profile, dependants), profile, mask);
+    }
+
+    /// <summary>The order is that of AWS's command line, and the settings of the later kinds do not matter.</summary>
+    private AWSCredentials OpenWithoutSource(AwsProfile profile)
+    {
+        if (profile.Find("web_identity_token_file") is { } file)
+        {
+            string role = profile["role_arn"] ?? throw new ConfdException($"ssm: {file.Place}: a web identity needs a role_arn: add it");
+            return new AssumeRoleWithWebIdentityCredentials(file.Value, role, profile["role_session_name"]);
+        }
+
+        if ((profile.Find("sso_role_name") ?? profile.Find("sso_account_id")) is { } signOn)
+        {
+            return OpenSignOn(profile, signOn.Place);
+        }
+
+        if (KeysOf(profile.OfCredentials) is { } keys)
+        {
+            return keys;
+        }
+
+        if (profile.Find("login_session") is { } login)
+        {
+            throw new ConfdException($"ssm: {login.Place}: confd does not support a login_session: use keys, a role or single sign-on");
+        }
+
+        if (profile["credential_process"] is { } command)
+        {
+            return new ProcessAWSCredentials(command);
+        }
+
+        string place = profile.Settings.FirstOrDefault(AwsProfiles.IsOfIdentity)?.Place ?? profiles.Places;
+        string advice = "write aws_access_key_id and aws_secret_access_key, or role_arn, credential_process or sso_role_name";
+        return KeysOf(profile.OfConfig)
+            ?? throw new ConfdException($"ssm: {place}: no setting of the profile {profile.Name} gives credentials: {advice}");
+    }
+
+    private SSOAWSCredentials OpenSignOn(AwsProfile profile, string place)
+    {
+        var session = profile.Find("sso_session");
+        var ofSession = session is null ? [] : profiles.ReadSection("sso-session", session);
+        var whole = profile with { OfConfig = [.. ofSession, .. profile.OfConfig] };
+        var options = new SSOAWSCredentialsOptions { SessionName = session?.Value };
+        return new(Require("sso_account_id"), Require("sso_region"), Require("sso_role_name"), Require("sso_start_url"), options);
+
+        string Require(string name) => whole[name] ?? throw new ConfdException($"ssm: {place}: single sign-on also needs {name}: add it");
     }
 
     /// <summary>As in AWS's other tools, the keys of a source go before its role. So a profile may be its own source.</summary>
-    private AWSCredentials OpenSourceOf(CredentialProfile profile, HashSet<string> dependants)
+    private AWSCredentials OpenSourceOf(AwsProfile profile, HashSet<string> dependants)
     {
-        if (profile.Options.SourceProfile is { Length: > 0 } name && profiles.Find(name) is { } source)
+        if (profile.Find("source_profile") is { } named)
         {
-            return source.Options is { AccessKey: { Length: > 0 } id, SecretKey: { Length: > 0 } secret }
-                ? KeysOf(id, secret, source.Options.Token)
-                : Open(source, dependants);
+            var source = profiles.Find(named.Value) ?? throw new ConfdException(
+                $"ssm: {named.Place}: the source_profile {GoQuote.Quote(named.Value)} is not in {profiles.Places}: correct it");
+            return source["aws_access_key_id"] is null ? Open(source, dependants) : OpenWithoutSource(source);
         }
 
-        return profile.Options.CredentialSource switch
+        return profile["credential_source"] switch
         {
             "Ec2InstanceMetadata" => InstanceRole.Open(),
             "EcsContainer" => new GenericContainerCredentials(),

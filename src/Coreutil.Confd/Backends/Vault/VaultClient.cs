@@ -32,7 +32,7 @@ internal sealed class VaultClient(HttpNodes nodes, VaultLogin login, SecretMask 
         {
             // Vault answers 403 without counting while the user is locked out, and if the login is not mounted.
             bool isCounted = login.CanLockOut && answer.Status != HttpStatusCode.Forbidden;
-            string text = $"vault: the login at {login.Path} got {answer} and no token: check -auth-type, -path and the credentials";
+            string text = $"vault: the login at {login.Path} got {answer} and no token: {login.Advice}";
             throw new ConfdException(text)
             {
                 MayPass = !isCounted,

@@ -39,6 +39,11 @@ internal sealed class VaultLogin
     /// <summary>True if Vault counts the failures of this login for its user lockout.</summary>
     public bool CanLockOut => _settings.AuthType is "app-role" or "userpass";
 
+    /// <summary>Vault answers the same for a wrong secret ID and for one that has ended.</summary>
+    public string Advice => _settings.AuthType == "app-role"
+        ? "check -auth-type, -path and the credentials. A secret ID that has worked may be used up or expired, so create a new one"
+        : "check -auth-type, -path and the credentials";
+
     public string Path
     {
         get

@@ -42,6 +42,22 @@ public sealed class RefusedCredentialsTests : IDisposable
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_refused_secret_ID_may_have_ended_and_only_a_daemon_promises_another_attempt(bool isOneTime)
+    {
+        await using var server = await StartAsync(400, """{"errors":["invalid role or secret ID"]}""");
+        var login = new VaultSettings { AuthType = "app-role", RoleId = "role", SecretId = "words" };
+        var settings = _workshop.Settings with { Backend = "vault", Nodes = [$"{server.Url}"], Vault = login, IsOneTime = isOneTime };
+        using var backend = BackendFactory.Open(settings, _workshop, _time);
+
+        var failure = await Assert.ThrowsAsync<ConfdException>(() => ReadAsync(backend));
+
+        Assert.Contains("may be used up or expired", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(!isOneTime, failure.Message.Contains("again 16m0s after", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData("vault", "app-role", 503, """{"errors":["Vault is sealed"]}""")]
     [InlineData("vault", "app-role", 403, "<html>The proxy forbids it</html>")]
     [InlineData("vault", "token", 403, """{"errors":["permission denied"]}""")]
