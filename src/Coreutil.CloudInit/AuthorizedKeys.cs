@@ -8,7 +8,7 @@ namespace Coreutil.CloudInit;
 /// <param name="Left">The keys that have left the user-data.</param>
 internal sealed record KeyChange(string[] Listed, string[] Left)
 {
-    /// <summary>Listed keys that are in the file already count as added, because earlier releases kept no record.</summary>
+    /// <summary>At a user's first change, listed keys that are there count as added, because earlier releases kept no record.</summary>
     public bool TakesOver { get; init; }
 }
 
@@ -63,7 +63,7 @@ public static class AuthorizedKeys
         // It is not called, because it exits with 0 when it skips a known name or drops a key that it cannot parse.
         string sets = $"{directory}/authorized_keys.d";
         var ownSet = Directory.Exists(sets) ? new KeyFile($"{sets}/{OwnSet}") : null;
-        if (change.TakesOver)
+        if (change.TakesOver && !File.Exists(added.Location))
         {
             string[] found = [.. change.Listed.Where(key => authorized.Has(key) && !added.Has(key))];
             added.Add(found);

@@ -93,7 +93,7 @@ internal static class CloudConfigReader
         return coreos with
         {
             Hostname = root.Text("hostname", RefuseHostname),
-            AuthorizedKeys = [.. root.Texts("ssh_authorized_keys")],
+            AuthorizedKeys = [.. root.Texts("ssh_authorized_keys", KeyLines.FindWarning)],
             Users = [.. root.ReadEach("users", ReadUser)],
             ManagesHosts = root.Choice("manage_etc_hosts", "localhost").Length > 0,
 
@@ -160,7 +160,7 @@ internal static class CloudConfigReader
         {
             Name = user.Text("name"),
             PasswordHash = Field("passwd"),
-            AuthorizedKeys = [.. user.Texts("ssh_authorized_keys")],
+            AuthorizedKeys = [.. user.Texts("ssh_authorized_keys", KeyLines.FindWarning)],
             Options =
             [
                 user.IsTrue("no_create_home") ? "--no-create-home" : "--create-home",

@@ -9,14 +9,15 @@ namespace Coreutil.CloudInit;
 internal sealed record KeySet(string User, bool IsOfMetadata, string? Source, string[] Keys);
 
 /// <summary>The file that tells which ssh keys have left the user-data since an earlier run (formats.md).</summary>
-internal sealed record KeyRecord(int Format, KeySet[] Sets)
+/// <param name="TakesOver">A release without a record had run on this machine before the record began.</param>
+internal sealed record KeyRecord(int Format, KeySet[] Sets, bool TakesOver)
 {
     public const string FileName = "ssh-keys.json";
     private const int PresentFormat = 1;
 
     /// <summary>Returns null if there is no such file.</summary>
     /// <exception cref="CloudInitException">The file is damaged, or of a later release.</exception>
-    public static KeySet[]? Read(string path)
+    public static KeyRecord? Read(string path)
     {
         if (!File.Exists(path))
         {
@@ -27,7 +28,7 @@ internal sealed record KeyRecord(int Format, KeySet[] Sets)
         try
         {
             var record = JsonSerializer.Deserialize(InputBytes.Read(path, TextFile.SettingsLimit), KeyJson.Default.KeyRecord);
-            return record?.Format == PresentFormat ? record.Sets : throw new CloudInitException(unreadable);
+            return record?.Format == PresentFormat ? record : throw new CloudInitException(unreadable);
         }
         catch (JsonException damaged)
         {
@@ -35,8 +36,8 @@ internal sealed record KeyRecord(int Format, KeySet[] Sets)
         }
     }
 
-    public static byte[] Encode(IEnumerable<KeySet> sets) =>
-        JsonSerializer.SerializeToUtf8Bytes(new(PresentFormat, [.. sets]), KeyJson.Default.KeyRecord);
+    public static byte[] Encode(IEnumerable<KeySet> sets, bool takesOver) =>
+        JsonSerializer.SerializeToUtf8Bytes(new(PresentFormat, [.. sets], takesOver), KeyJson.Default.KeyRecord);
 }
 
 [JsonSourceGenerationOptions(

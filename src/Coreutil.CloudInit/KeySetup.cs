@@ -18,9 +18,9 @@ internal sealed class KeySetup(RootedPath files, RunProgram run, string workspac
     /// <summary>Reads the record. After a failure, <see cref="ChangeAsync"/> only adds keys.</summary>
     public void Read()
     {
-        var sets = KeyRecord.Read(files.Resolve(RecordPath));
-        (Recorded, _isReadable) = (sets ?? [], true);
-        _takesOver = sets is null && HasRunBefore();
+        var record = KeyRecord.Read(files.Resolve(RecordPath));
+        (Recorded, _isReadable) = (record?.Sets ?? [], true);
+        _takesOver = record?.TakesOver ?? HasRunBefore();
     }
 
     /// <summary>Replaces the sets of one user in the record. Once this returns, they are on the disk.</summary>
@@ -28,8 +28,8 @@ internal sealed class KeySetup(RootedPath files, RunProgram run, string workspac
     {
         KeySet[] all = [.. Recorded.Where(set => set.User != user), .. sets.Where(set => set.Keys.Length > 0)];
         all = [.. all.OrderBy(set => set.User, StringComparer.Ordinal)];
-        byte[] content = KeyRecord.Encode(all);
-        if (_isReadable && !content.AsSpan().SequenceEqual(KeyRecord.Encode(Recorded)))
+        byte[] content = KeyRecord.Encode(all, _takesOver);
+        if (_isReadable && !content.AsSpan().SequenceEqual(KeyRecord.Encode(Recorded, _takesOver)))
         {
             var directory = Directory.CreateDirectory(files.Resolve(workspace));
             AtomicFile.Write(files.Of(RecordPath), content);

@@ -46,7 +46,8 @@ internal sealed record ListedKeys
 
         // As upstream, any text with keys for a user replaces the earlier ones. Without keys, only the text that has listed them does.
         bool replacesText = inText.Length > 0 || (OfText is not null && Source is not null && Source == ofText.Source);
-        bool isDoubtful = Quality == TextQuality.HasErrors || (Quality == TextQuality.HasWarnings && inText.Length == 0);
+        bool mayLackKey = inText.Length == 0 || !inText.All(KeyLines.IsSound);
+        bool isDoubtful = Quality == TextQuality.HasErrors || (Quality == TextQuality.HasWarnings && mayLackKey);
         KeySet[] before =
         [
             ofText with { Source = replacesText ? Source : ofText.Source, Keys = [.. ofText.Keys.Union(inText)] },
@@ -64,9 +65,7 @@ internal sealed record ListedKeys
         return isConcerned ? new(user, new(added, removed), before, after, keepsUnlisted) : null;
     }
 
-    /// <summary>One item of a list may have several keys.</summary>
-    private static string[] LinesOf(IEnumerable<string> items) =>
-        [.. items.SelectMany(item => item.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)).Distinct()];
+    private static string[] LinesOf(IEnumerable<string> items) => [.. items.SelectMany(KeyLines.In).Distinct()];
 }
 
 /// <param name="Meanwhile">The user's record during the change. It has the old and the new keys, so a crash forgets none.</param>

@@ -100,7 +100,8 @@ internal sealed class Section
         return truth == true;
     }
 
-    public List<string> Texts(string name)
+    /// <param name="findWarning">Returns what is doubtful about a text, or null. Such a text is reported and still counts.</param>
+    public List<string> Texts(string name, Func<string, string?>? findWarning = null)
     {
         var texts = new List<string>();
         var items = OfKind<YamlNode.Scalar>(Items(name), name, "a text");
@@ -109,6 +110,10 @@ internal sealed class Section
         {
             Budget.AddValue(item.Value, item.Place.Line);
             texts.Add(Decode(item));
+            if (findWarning?.Invoke(texts[^1]) is { } warning)
+            {
+                Warn(item.Place, warning);
+            }
         }
 
         return texts;

@@ -118,10 +118,12 @@ public sealed class CloudConfigReaderTests
     [Fact]
     public void A_user_is_made_with_the_options_of_useradd()
     {
-        var user = Assert.Single(ReadSoundly("users: [{name: ann, passwd: $6$x, gecos: Ann Other, groups: [a, b], system: true, no-create-home: true, ssh-authorized-keys: [k]}]").Users);
+        var user = Assert.Single(ReadSoundly(
+            "users: [{name: ann, passwd: $6$x, gecos: Ann Other, groups: [a, b], system: true, "
+            + "no-create-home: true, ssh-authorized-keys: [" + KeyLinesTests.Key + "]}]").Users);
 
         Assert.Equal(["--no-create-home", "--comment", "Ann Other", "--groups", "a,b", "--system"], user.Options);
-        Assert.Equal(("ann", "$6$x", "k"), (user.Name, user.PasswordHash, Assert.Single(user.AuthorizedKeys)));
+        Assert.Equal(("ann", "$6$x", KeyLinesTests.Key), (user.Name, user.PasswordHash, Assert.Single(user.AuthorizedKeys)));
     }
 
     [Theory]
@@ -140,8 +142,8 @@ public sealed class CloudConfigReaderTests
     [Fact]
     public void Parts_with_errors_are_left_out_and_the_others_stay()
     {
-        var (config, findings) = CloudConfigs.Read("""
-            ssh_authorized_keys: [key]
+        var (config, findings) = CloudConfigs.Read($"""
+            ssh_authorized_keys: [{KeyLinesTests.Key}]
             write_files:
               - path: /bad
                 permissions: none
@@ -149,7 +151,7 @@ public sealed class CloudConfigReaderTests
             """);
 
         Assert.True(Assert.Single(findings).IsError);
-        Assert.Equal(("key", "/good"), (Assert.Single(config.AuthorizedKeys), Assert.Single(config.Files).Path));
+        Assert.Equal((KeyLinesTests.Key, "/good"), (Assert.Single(config.AuthorizedKeys), Assert.Single(config.Files).Path));
     }
 
     [Fact]

@@ -1,12 +1,14 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Coreutil.Applets.CloudInit;
 using Coreutil.CloudInit;
 
 namespace Coreutil.Tests.CloudInit;
 
 // coreos-cloudinit(8), SSH KEYS. The keys change in this process, because the second one needs root.
-public sealed class KeyRemovalTests : IDisposable
+// The letters a, b and c stand for whole keys, whose comments they are.
+public sealed partial class KeyRemovalTests : IDisposable
 {
     private const string Both = "#cloud-config\nssh_authorized_keys: [a, b]";
     private const string OnlyA = "#cloud-config\nssh_authorized_keys: [a]";
@@ -75,7 +77,7 @@ public sealed class KeyRemovalTests : IDisposable
 
         Assert.True(await ApplyAsync(NoKeys));
 
-        Assert.Empty(KeyRecord.Read(RecordPath)!);
+        Assert.Empty(KeyRecord.Read(RecordPath)!.Sets);
     }
 
     [Theory]
@@ -92,6 +94,20 @@ public sealed class KeyRemovalTests : IDisposable
 
         Assert.True(await ApplyAsync(NoKeys));
         Assert.Equal("", KeysOf("core"));
+    }
+
+    [Theory]
+    [InlineData("typo", "a b typo")]
+    [InlineData("a, typo", "a b typo")]
+    public async Task A_mistyped_key_replaces_no_key_of_its_user_until_it_is_corrected(string keys, string expected)
+    {
+        await ApplyAsync(Both + "\nusers: [{name: ann, ssh_authorized_keys: [b]}]");
+
+        Assert.False(await ApplyAsync(NoKeys + $"ssh_authorized_keys: [{keys}]\n" + "users: [{name: ann, ssh_authorized_keys: [c]}]"));
+        Assert.Equal((expected, "c"), (KeysOf("core"), KeysOf("ann")));
+
+        Assert.True(await ApplyAsync(OnlyA));
+        Assert.Equal("a", KeysOf("core"));
     }
 
     [Fact]
@@ -144,8 +160,25 @@ public sealed class KeyRemovalTests : IDisposable
         Assert.Equal(expected, KeysOf("core"));
     }
 
+    [Theory]
+    [InlineData("COREOS_PRIVATE_IPV4=10.0.0.1\n", "a")]
+    [InlineData("", "a b")]
+    public async Task The_keys_of_a_second_text_are_taken_over_like_those_of_the_first(string environment, string expected)
+    {
+        Write("etc/environment", environment);
+        Directory.CreateDirectory($"{_root}/ann/.ssh");
+        Write("ann/.ssh/authorized_keys", "a\nb\n");
+        await ApplyAsync(Both);
+        Write("etc/environment", "COREOS_PRIVATE_IPV4=10.0.0.1\n");
+        await ApplyAsync(NoKeys + "users: [{name: ann, ssh_authorized_keys: [a, b]}]", "/second");
+
+        await ApplyAsync(NoKeys + "users: [{name: ann, ssh_authorized_keys: [a]}]", "/second");
+
+        Assert.Equal(expected, KeysOf("ann"));
+    }
+
     [Fact]
-    public async Task Only_the_first_record_takes_keys_over()
+    public async Task Only_the_first_run_for_a_user_takes_keys_over()
     {
         Write("etc/environment", "COREOS_PRIVATE_IPV4=10.0.0.1\n");
         await ApplyAsync(OnlyA);
@@ -160,7 +193,7 @@ public sealed class KeyRemovalTests : IDisposable
     [Theory]
     [InlineData("{")]
     [InlineData("{\"format\":1}")]
-    [InlineData("{\"format\":2,\"sets\":[]}")]
+    [InlineData("{\"format\":2,\"sets\":[],\"takesOver\":false}")]
     public async Task With_an_unreadable_record_keys_arrive_and_none_goes(string record)
     {
         await ApplyAsync(Both);
@@ -174,14 +207,20 @@ public sealed class KeyRemovalTests : IDisposable
 
     private static string Read(string path) => File.ReadAllText(path);
 
-    private void Write(string path, string text) => File.WriteAllText($"{_root}/{path}", text);
+    private void Write(string path, string text) => File.WriteAllText($"{_root}/{path}", WithKeys(text));
 
-    private string KeysOf(string user) => string.Join(' ', File.ReadAllLines($"{_root}/{user}/.ssh/authorized_keys"));
+    private string KeysOf(string user) =>
+        string.Join(' ', File.ReadAllLines($"{_root}/{user}/.ssh/authorized_keys").Select(line => line.Split(' ')[^1]));
+
+    private static string WithKeys(string text) => Letter().Replace(text, $"{KeyLinesTests.Key} $0");
+
+    [GeneratedRegex(@"(?<=\b|\\n)[abc]\b")]
+    private static partial Regex Letter();
 
     private async Task<bool> ApplyAsync(string text, string? source = "/first", string[]? metadata = null)
     {
-        var data = new MachineData(Encoding.UTF8.GetBytes(text)) { Source = source };
-        data = metadata is null ? data : data with { AuthorizedKeys = [.. metadata] };
+        var data = new MachineData(Encoding.UTF8.GetBytes(WithKeys(text))) { Source = source };
+        data = metadata is null ? data : data with { AuthorizedKeys = [.. metadata.Select(WithKeys)] };
         var setup = new MachineSetup(new RootedPath(_root), RunAsync, ["systemctl"], _log.Add);
         var userData = UserData.Read(data, DaemonChecks.All, new(_ => null, []));
         return await userData.ApplyAsync(setup, "/workspace", TestContext.Current.CancellationToken) && !setup.KeepsUnlistedKeys;

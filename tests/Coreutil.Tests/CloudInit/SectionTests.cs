@@ -34,7 +34,7 @@ public sealed class SectionTests
     [Fact]
     public void A_repeated_key_without_a_value_clears_the_earlier_one()
     {
-        var (config, findings) = CloudConfigs.Read("ssh_authorized_keys: [a]\nssh_authorized_keys:\n");
+        var (config, findings) = CloudConfigs.Read($"ssh_authorized_keys: [{KeyLinesTests.Key}]\nssh_authorized_keys:\n");
 
         Assert.Empty(config.AuthorizedKeys);
         Assert.Contains("clears", Assert.Single(findings).Message, StringComparison.Ordinal);
