@@ -49,7 +49,11 @@ internal static class OptionLines
         string[] lines = option.Value.TrimEnd().Split('\n');
         if (lines.Any(line => line.AsSpan().ContainsAny(LineEnds)) || !lines[..^1].All(UnitFileReader.EndsInBackslash))
         {
-            return $"{place} has a line break, which would begin another setting: remove it, or write a single backslash before it";
+            // Upstream fleetctl sends such a value for a line of a file that ends with two backslashes.
+            string remedy = lines[..^1].Any(line => line.EndsWith('\\') && !UnitFileReader.EndsInBackslash(line))
+                ? "in a file, add an empty line after the line that ends with two backslashes, or continue it with a single one"
+                : "remove it, or write a single backslash before it";
+            return $"{place} has a line break, which would begin another setting: {remedy}";
         }
 
         // For a file with CRLF, upstream fleetctl sends a continued line such as "--port=80" as an option, which must join the one before.

@@ -87,7 +87,7 @@ public sealed partial class Placeholders
 
         return file.IsDamaged
             ? throw new FleetApiException($"{path} is not UTF-8 text: save it as that")
-            : EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true, Note);
+            : EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true, Note, notesRepeats: true);
 
         void Note(int line, string note) => _warnings.Add($"{path}:{line}: {note}");
         void Refuse(int line, string reason) => throw new FleetApiException($"{path}:{line}: {reason}");

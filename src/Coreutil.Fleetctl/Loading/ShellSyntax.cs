@@ -49,7 +49,15 @@ internal static partial class ShellSyntax
 
         // A semicolon alone is systemd's own, and divides two commands.
         bool endsCommand = !isLast && bare is [_, .., ';'];
-        return endsCommand || OfShell().IsMatch(bare) ? "no shell reads the line: use /bin/sh -c '...', or put the word in quotes" : null;
+        if (endsCommand || OfShell().IsMatch(bare))
+        {
+            return "no shell reads the line: use /bin/sh -c '...', or put the word in quotes";
+        }
+
+        // Programs such as java, find and rsync expand a pattern themselves, and a shell would break their command.
+        return bare.StartsWith('/') && bare.Contains('*', StringComparison.Ordinal)
+            ? "no shell expands it: put the word in quotes if the program takes patterns, and use /bin/sh -c '...' only if it does not"
+            : null;
     }
 
     [GeneratedRegex(@"\A[-@:+!]*\|")]
@@ -64,7 +72,7 @@ internal static partial class ShellSyntax
         \A[0-9&]?>  |  \A[0-9]?<[^>]*\z    # redirections
         | \A[|&]  |  &&  |  &\z            # pipes, lists and the background
         | \$\(  |  `                       # the output of a command
-        | \A~/  |  \A/.*\*                 # the home directory, and patterns of files
+        | \A~/                             # the home directory
         """,
         RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex OfShell();

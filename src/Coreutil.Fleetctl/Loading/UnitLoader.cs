@@ -82,7 +82,8 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
         var build = BuildFile.Is(image)
             ? new BuildFile(Path.Combine(UnitSource.DirectoryOf(source.Path), image!), placeholders, ReadText)
             : null;
-        return new(source.Name, source.Path, source.IsContainer ? ContainerFile.Convert(source.Path, text, build) : file, build);
+        var converted = source.IsContainer ? ContainerFile.Convert(source.Path, text, build) : file;
+        return new(source.Name, source.Path, EscapedLineEnds.Separate(converted), build);
     }
 
     /// <summary>Warns once for each file about lines that will have no effect. As in fleet 1.0, the unit is still created.</summary>

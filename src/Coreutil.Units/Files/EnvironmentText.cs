@@ -17,11 +17,16 @@ public static class EnvironmentText
     /// <param name="remark">Gets each line that is ignored or misleading, with a reason that shows no secret value.</param>
     /// <param name="remarksOnBackslash">The values may be passwords, in which an unquoted backslash is hardly meant to vanish.</param>
     /// <param name="note">Gets each line whose value counts as it is written, although its author may expect something else.</param>
+    /// <param name="notesRepeats">A name that the file sets again gets a note too. A machine's files often do that on purpose.</param>
     public static IEnumerable<KeyValuePair<string, string>> ParseFile(
-        string text, Action<int, string>? remark = null, bool remarksOnBackslash = false, Action<int, string>? note = null)
+        string text,
+        Action<int, string>? remark = null,
+        bool remarksOnBackslash = false,
+        Action<int, string>? note = null,
+        bool notesRepeats = false)
     {
         var reader = new EnvironmentFileReader(text, remark, remarksOnBackslash);
-        var notes = note is null ? null : new VariableNotes(note);
+        var notes = note is null ? null : new VariableNotes(note, notesRepeats);
         while (reader.TryRead(out var assignment))
         {
             if (IsName(assignment.Key))

@@ -119,8 +119,15 @@ public static partial class TypedUnitFile
     /// <summary>Finds a setting or a section inside a continued value. An indented one is taken for an argument.</summary>
     private static ParseFailure? FindSwallowed(UnitOption option, int line)
     {
-        foreach (var (index, part) in option.Value.Split('\n').Index().Skip(1))
+        string[] parts = option.Value.Split('\n');
+        foreach (var (index, part) in parts.Index().Skip(1))
         {
+            // For systemd an escaped backslash continues no line, and fleetctl keeps the two apart.
+            if (KnownSettings.HasSection(option.Section) && !UnitFileReader.EndsInBackslash(parts[index - 1]))
+            {
+                continue;
+            }
+
             bool isSetting = part.Split('=', 2) is [var name, _] && KnownSettings.HomeOf(name) is not null;
             bool isSection = part is ['[', .. var section, ']'] && (section == "X-Fleet" || KnownSettings.HasSection(section));
             if (isSetting || isSection)

@@ -4,23 +4,28 @@ namespace Coreutil.Units.Files;
 
 /// <summary>Names the values in a file of variables that stay as they are written, although they seem to ask for more.</summary>
 /// <param name="note">Gets a line's number, and a text that shows no value.</param>
-internal sealed partial class VariableNotes(Action<int, string> note)
+/// <param name="notesRepeats">A name that the file sets again gets a note too.</param>
+internal sealed partial class VariableNotes(Action<int, string> note, bool notesRepeats)
 {
     private const int MostNotes = 100;
 
-    private readonly HashSet<string> _earlierNames = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _earlierLines = new(StringComparer.Ordinal);
     private int _count;
 
     /// <param name="written">The value with its quotes and backslashes.</param>
     public void Check(int line, string name, ReadOnlySpan<char> written)
     {
-        if (_count <= MostNotes && Describe(written) is { } what)
+        if (_count <= MostNotes && (Describe(written) ?? DescribeRepeat(name)) is { } what)
         {
             note(line, ++_count > MostNotes ? "and more such values from here on" : what);
         }
 
-        _earlierNames.Add(name);
+        _earlierLines[name] = line;
     }
+
+    private string? DescribeRepeat(string name) => notesRepeats && _earlierLines.TryGetValue(name, out int earlier)
+        ? $"{name} is set again, so its value in line {earlier} does not count: remove one of the two"
+        : null;
 
     private string? Describe(ReadOnlySpan<char> written)
     {
@@ -41,7 +46,7 @@ internal sealed partial class VariableNotes(Action<int, string> note)
 
     /// <summary>Many passwords and hashes have a dollar sign, so a name without braces counts only if the file has set it.</summary>
     private bool IsMeantAsVariable(Match reference) =>
-        reference.Groups["braced"].Success || _earlierNames.Contains(reference.Groups["name"].Value);
+        reference.Groups["braced"].Success || _earlierLines.ContainsKey(reference.Groups["name"].Value);
 
     [GeneratedRegex(@"(?<!\\)\$(?:(?<braced>\{[A-Za-z_]\w*[}:-])|(?<name>\w+))")]
     private static partial Regex Reference();

@@ -42,6 +42,15 @@ public sealed class ShellSyntaxTests
         Assert.Empty(Find("a.service", $"[Service]\nExecStart=/bin/true\n{line}\n"));
 
     [Fact]
+    public void The_advice_about_a_pattern_fits_a_program_that_expands_it()
+    {
+        var note = Assert.Single(Find("a.service", "[Service]\nExecStart=/bin/java -cp /opt/lib/* Main\n"));
+
+        Assert.Contains("put the word in quotes if the program takes patterns", note.What, StringComparison.Ordinal);
+        Assert.Empty(Find("a.service", "[Service]\nExecStart=/bin/java -cp \"/opt/lib/*\" Main\n"));
+    }
+
+    [Fact]
     public void The_command_of_a_container_gets_the_note_too() =>
         Assert.Contains(Find("a.container", "[Container]\nImage=docker.io/a/b:1\nExec=a | b\n"), note => note is { Line: 3, IsNote: true });
 

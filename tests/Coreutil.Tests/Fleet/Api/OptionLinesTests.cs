@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet.Api;
@@ -16,7 +17,7 @@ public sealed class OptionLinesTests
     [InlineData("Service", "Nice", "\nGroup=root", "has a line break")]
     [InlineData("Service", "Nice", "1\rGroup=root", "has a line break")]
     [InlineData("Service", "Nice", "1\0Group=root", "has a line break")]
-    [InlineData("Service", "Nice", "1\\\\\nGroup=root", "has a line break")]
+    [InlineData("Service", "Nice", "1\\\\\nGroup=root", "add an empty line after the line that ends with two backslashes")]
     [InlineData("Service", "Nice", "1\\\n\nGroup=root", "has a line break")]
     [InlineData("Service", "Nice", "1\\", "User= would become a part of it")]
     [InlineData("Service", "Nice", "1\\ \n", "User= would become a part of it")]
@@ -41,6 +42,29 @@ public sealed class OptionLinesTests
     [InlineData("ExecStart=/bin/a \\\r\n  --port=80\r\nUser=a\r\n")]
     public void The_continued_lines_of_a_file_are_accepted(string lines) =>
         Assert.NotNull(Put(UnitText.Read($"[Service]\n{lines}"), RegistrySnapshot.Empty, out _));
+
+    [Theory]
+    [InlineData("ExecStart=/bin/a \\\\\nUser=a\n")]
+    [InlineData("ExecStart=/bin/a \\\\\r\nUser=a\r\n")]
+    [InlineData("ExecStart=/bin/a \\\\\n# b\nUser=a\n")]
+    [InlineData("ExecStart=/bin/a \\\\\n[Install]\nWantedBy=a.target\n")]
+    public void A_line_that_ends_with_an_escaped_backslash_is_stored_as_systemd_reads_it(string lines)
+    {
+        string text = $"[Service]\n{lines}";
+
+        string stored = Put(EscapedLineEnds.Separate(new(UnitText.Read(text))).Options, RegistrySnapshot.Empty, out _)!.Unit!.Text;
+
+        Assert.Equal(UnitFileReader.Read(text).File.Options, UnitFileReader.Read(stored).File.Options.AsEnumerable());
+        Assert.Equal(2, UnitText.Read(stored).Length);
+        Assert.Empty(TypedUnitFile.FindRemarks(text.ReplaceLineEndings("\n")));
+    }
+
+    [Theory]
+    [InlineData("[Service]\nExecStart=/bin/a \\\\\\\n  b\nUser=a\n")]
+    [InlineData("[Service]\nExecStart=/bin/a \\\\\n\nUser=a\n")]
+    [InlineData("[X-Fleet]\nConflicts=a\\\\\n\nGlobal=true\n")]
+    public void A_continued_line_and_one_with_its_empty_line_keep_their_text(string text) =>
+        Assert.Equal(text, Put(EscapedLineEnds.Separate(new(UnitText.Read(text))).Options, RegistrySnapshot.Empty, out _)!.Unit!.Text);
 
     [Fact]
     public void The_options_of_a_stored_template_still_make_an_instance()

@@ -83,6 +83,7 @@ public sealed class PlaceholdersTests
     [InlineData("A=1\n\nB=$A", 3)]
     [InlineData("B=www.${OF_ANOTHER_FILE}", 1)]
     [InlineData("A=1\nB=“x”", 2)]
+    [InlineData("A=1\nB=2\nA='3'", 3)]
     [InlineData("A=1\nB='$A'\nC=\"\\$A\"\n#D=$A\nE=pa$word", null)]
     public void A_value_that_seems_to_ask_for_more_gets_a_note(string text, int? line)
     {
