@@ -52,6 +52,9 @@ public sealed class DamageTests
 
         await site.Victim.ShellAsync("mount -t tmpfs none /var/lib/disk && systemctl kill --signal KILL site-db");
         await site.First.UntilAsync("fleetctl status | grep 'site-db.*vanished'");
+
+        // One of systemd's own restarts would find the disk without fleet, and the unit would count as restarting for a minute.
+        await site.Victim.UntilAsync("systemctl is-active site-db | grep -xE 'failed|inactive'");
         await site.Victim.ShellAsync("umount /var/lib/disk");
 
         Assert.True(await site.HealsAsync(seconds: 60));
