@@ -10,7 +10,8 @@ public sealed class HandOverTests : Etcdctl3Bench
         Assert.Equal(new(0, "OK\n", ""), await RunAsync(Own, "etcdctl put /a 1"));
         Assert.Equal(new(0, "/a\n1\n", ""), await RunAsync(Own, "etcdctl get / --prefix"));
         Assert.Equal(new(0, "/a\n1\n", ""), await RunAsync(Own, $"etcdctl get /a --endpoints {Own}"));
-        Assert.Equal(new(0, "1\n", ""), await RunAsync(Own, "etcdctl --timeout 1m --total-timeout 1m get /a /b"));
+        const string NoRange = "etcdctl: warning: get takes only <key>, and ignores the further words: quote a text with blanks\n";
+        Assert.Equal(new(0, "1\n", NoRange), await RunAsync(Own, "etcdctl --timeout 1m --total-timeout 1m get /a /b"));
         Assert.Equal(new(0, "1\n", ""), await RunAsync(Own, "etcdctl --strict del /a"));
         Assert.StartsWith("Incorrect Usage", (await RunAsync(Own, "etcdctl get put --frob")).Output, StringComparison.Ordinal);
     }
