@@ -166,7 +166,13 @@ public sealed class EtcdctlTests : IDisposable
                 var (_, dumped, _) = await ShellAsync(copy, "etcdctl dump / /_h");
                 string[] lines = [.. dumped.Split('\n')[1..^2].Select(line => line.Split(",\"ttl\":")[0])];
                 Assert.Equal(
-                    ["{\"key\":\"/a\",\"value\":\"x \\\"é\\\"\"}", "{\"key\":\"/empty\",\"dir\":true}", "{\"key\":\"/t\",\"dir\":true", "{\"key\":\"/t/k\",\"value\":\"v\"", "{\"key\":\"/_h/k\",\"value\":\"hidden\"}"],
+                    [
+                        "{\"key\":\"/a\",\"value\":\"x \\\"é\\\"\"}",
+                        "{\"key\":\"/empty\",\"dir\":true}",
+                        "{\"key\":\"/t\",\"dir\":true",
+                        "{\"key\":\"/t/k\",\"value\":\"v\"",
+                        "{\"key\":\"/_h/k\",\"value\":\"hidden\"}",
+                    ],
                     lines);
                 var (_, extended, _) = await ShellAsync(copy, "etcdctl -o extended get /t/k");
                 Assert.Matches("TTL: (79|80|[67][0-9])\n", extended);

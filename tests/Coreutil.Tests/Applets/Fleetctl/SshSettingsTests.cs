@@ -85,6 +85,7 @@ public sealed class SshSettingsTests
 
         Assert.EndsWith("-W 10.0.0.1:49153 -p 22 -- bastion", string.Join(' ', settings.StreamThroughTunnel("10.0.0.1:49153")), StringComparison.Ordinal);
         const string Forward = "PATH=\"$PATH:/opt/bin\" fleetctl fd-forward /var/run/fleet.sock";
-        Assert.EndsWith($"-T -p 22 -- bastion {Forward}", string.Join(' ', settings.SocketThroughTunnel("/var/run/fleet.sock")), StringComparison.Ordinal);
+        string arguments = string.Join(' ', settings.SocketThroughTunnel("/var/run/fleet.sock"));
+        Assert.EndsWith($"-T -p 22 -- bastion {Forward}", arguments, StringComparison.Ordinal);
     }
 }
