@@ -11,7 +11,7 @@ public sealed partial class EtcdctlCasesTests : IDisposable
     private static readonly Dictionary<string, Func<Printed, Printed>> _corrections = new()
     {
         ["unknown-command"] = recorded => new(3, "", recorded.Output),
-        ["set-extra-args-ignored"] = recorded => recorded with
+        ["set-extra-args-ignored set"] = recorded => recorded with
         {
             Error = "etcdctl: warning: set takes only <key> <value>, and ignores the further words: quote a text with blanks\n",
         },
@@ -60,7 +60,11 @@ public sealed partial class EtcdctlCasesTests : IDisposable
             }
 
             int exitCode = await process.EndAsync();
-            var expected = _corrections.TryGetValue(replayed.Name, out var correct) ? correct(step.Expect) : step.Expect;
+
+            // A correction is for a whole case, or for its steps with one command.
+            var correct = _corrections.GetValueOrDefault(replayed.Name)
+                ?? _corrections.GetValueOrDefault($"{replayed.Name} {step.Arguments?.FirstOrDefault()}");
+            var expected = correct is null ? step.Expect : correct(step.Expect);
             compared.Add((
                 Text(expected.ExitCode, expected.Output, expected.Error),
                 Text(exitCode, Neutral(process.Output, placeholders), expected.Error is null ? null : Neutral(process.Error, placeholders)),
