@@ -154,10 +154,12 @@ internal sealed class FleetMember
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
         var data = new LoadedVolumes(Path.Combine(config.StateDirectory, "data-of"), _time);
+        var releases = new RegisteredReleases(ground.Keys, paths);
         Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log)
         {
             Beats = beats,
             MayHaveUnits = () => known.IsAny,
+            FindObstacleAsync = cancel => releases.FindObstacleAsync(_id, readMachine().CoreutilVersion, cancel),
             HasReported = () => _publisher!.HasReported,
         };
         var inspector = ground.Check is null ? new PortInspector(ground.Manager, ground.Containers) : null;

@@ -23,7 +23,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
 {
     public bool HasSystemd { get; init; }
 
-    /// <exception cref="JoinException">This release has not prepared the machine.</exception>
+    /// <exception cref="JoinException">The machine is not prepared.</exception>
     public async Task<CheckResult[]> RunAsync(CancellationToken cancel)
     {
         using var store = new ClusterStore(place.Files, place.StoreSocket, time);
@@ -86,8 +86,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         var needing = registry.Machines.Values.Where(machine => hasUnits || (machine.IsMember && registry.ClusterBackupSecret is not null));
         foreach (var machine in needing.Where(machine => !machine.HasRestic))
         {
-            string remedy = machine.Revision < Revisions.Release05 ? "upgrade it, and install restic there" : machine.ResticAdvice;
-            yield return new("restic", Level.Warning, $"{machine.PublicIp} cannot make backups: {remedy}");
+            yield return new("restic", Level.Warning, $"{machine.PublicIp} cannot make backups: {machine.ResticAdvice}");
         }
     }
 

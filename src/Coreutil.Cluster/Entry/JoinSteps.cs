@@ -1,5 +1,7 @@
 using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Releases;
 using Coreutil.Fleet.Firewall;
 using Coreutil.Fleet.Hosts;
 
@@ -102,29 +104,30 @@ public sealed class JoinSteps(ClusterDirectory cluster, ClusterMember member, st
         // A machine without a member does not need the peer port, and an external etcd may have it.
         string peerUrl = ports.HasPeerPort ? member.PeerUrl : "";
         var request = new JoinRequest(target.Token.Secret, cluster.Claim(), member.Name, peerUrl, member.AsHost(machineId, key));
-        request = request with { Proof = cluster.FindKey()?.Sign(request.TextToSign()) };
+        request = request with { Proof = cluster.FindKey()?.Sign(request.TextToSign()), Version = ProgramVersion.Current };
         var sent = time.GetUtcNow();
         var trial = await JoinClient.AskAsync(target, request with { IsTrial = true }, cancel);
         await CheckMembersAsync(trial, sent, cancel);
-        await CheckOfferAsync(new(trial.Roster?.Own.IsWorker == true, trial.Etcd));
+        await CheckOfferAsync(new(trial.Roster.Own.IsWorker, trial.Etcd));
         if (trial.HasPrivatePorts && await new Nft().ProbeAsync(cancel) is { } obstacle)
         {
             report($"warning: the cluster has --private-ports, so this machine gets no unit with Port= until it can filter: {obstacle}");
         }
 
-        return trial.IsTrial ? await JoinClient.AskAsync(target, request, cancel) : trial;
+        return await JoinClient.AskAsync(target, request, cancel);
     }
 
     /// <summary>Only the member that has answered is known to run, so a closed port of another one is just a warning.</summary>
     private async Task CheckMembersAsync(JoinReply trial, DateTimeOffset sent, CancellationToken cancel)
     {
-        if (trial is not { Inviter: { } inviter, Roster: { } roster })
+        var inviter = trial.Inviter;
+        if (ReleaseRule.FindObstacle(ProgramVersion.Current, [new(inviter.Member.Address, inviter.Version)]) is { } obstacle)
         {
-            return;
+            throw new JoinException(obstacle);
         }
 
         var clock = CheckRules.OfClock(inviter, sent, time.GetUtcNow());
-        var members = roster.Members.Prepend(inviter.Member).DistinctBy(other => other.Id);
+        var members = trial.Roster.Members.Prepend(inviter.Member).DistinctBy(other => other.Id);
         var ports = await Task.WhenAll(members.Select(other => MachineChecks.TryPortsAsync(other, trial.Etcd is null, cancel)));
         if (ports[0].Level != Level.Ok)
         {

@@ -6,6 +6,7 @@ using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Releases;
 
 namespace Coreutil.Cluster.Join;
 
@@ -16,7 +17,7 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
     private ImmutableHashSet<string> _members = [];
     private ImmutableHashSet<Host> _others = [];
 
-    /// <summary>The names of the members are their machine IDs, so a copy of a machine is refused also if it sends no key.</summary>
+    /// <summary>The names of the members are their machine IDs, so a copy of a member shows by its name.</summary>
     private bool AreNamesMachineIds => place.Applet == "setup";
 
     private MembersApi Members => store.Members!;
@@ -33,14 +34,13 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
     /// <exception cref="JoinException">The machine may not join.</exception>
     public async Task<JoinReply> AdmitAsync(JoinRequest asked, Offer offer, IPAddress caller, CancellationToken cancel)
     {
+        if (await store.Releases.FindObstacleAsync(asked.Host.Id, asked.Version ?? PreviousRelease.Version, cancel) is { } obstacle)
+        {
+            throw new JoinException(obstacle);
+        }
+
         await SeeAsync(asked, offer, cancel);
         var protection = await place.ReadProtectionAsync(cancel);
-        var reply = await DecideAsync(asked, offer, caller, cancel);
-        return reply with { Inviter = new(store.Own, time.GetUtcNow(), ProgramVersion.Current, protection, ClosedPorts: []) };
-    }
-
-    private async Task<JoinReply> DecideAsync(JoinRequest asked, Offer offer, IPAddress caller, CancellationToken cancel)
-    {
         var cluster = place.Files;
         using var turn = await _turns.TakeAsync(cancel);
         var roster = await store.Roster.ReadAsync(cancel);
@@ -50,13 +50,6 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
             CheckMember(asked, known);
         }
 
-        if (asked.Host is null)
-        {
-            return offer.HasMember && !roster.IsClosed
-                ? new(cluster.Authority, (await AddMemberAsync(asked, known, cancel)).InitialCluster)
-                : throw new JoinException("this cluster admits no earlier release of coreutil: upgrade the new machine");
-        }
-
         // The machine chooses only what describes it, and not its rights.
         var host = new Host(asked.Host.Id, asked.Host.Address, asked.Host.Port, asked.Host.Key, offer.IsWorker);
         await CheckHostAsync(host, asked, roster, known, cancel);
@@ -64,7 +57,7 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
         Host[] others = [.. roster.Members.Where(other => other.Id != host.Id)];
         if (asked.IsTrial)
         {
-            return new("", "", new(store.Paths.Root, host, roster.IsClosed, others), offer.Etcd)
+            return new("", "", new(store.Paths.Root, host, roster.IsClosed, others), Describe(protection), offer.Etcd)
             {
                 IsTrial = true,
                 HasPrivatePorts = roster.PrivatePorts is { IsOn: true },
@@ -89,7 +82,7 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
         // With an external etcd, every machine may be a member, and none needs the others before it has read the roster.
         Host[] members = offer.Etcd is null ? others : [];
         string authority = offer.IsWorker ? ClusterCertificates.WithoutKey(cluster.Authority) : cluster.Authority;
-        return new(authority, initialCluster, new(store.Paths.Root, host, roster.IsClosed, members), offer.Etcd);
+        return new(authority, initialCluster, new(store.Paths.Root, host, roster.IsClosed, members), Describe(protection), offer.Etcd);
     }
 
     /// <summary>Returns the addresses of the admitted machines that do their work. A member then counts for the quorum.</summary>
@@ -121,6 +114,9 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
 
         return [.. unstarted.Select(other => other.PeerUrls[0])];
     }
+
+    private MemberView Describe(Protection protection) =>
+        new(store.Own, time.GetUtcNow(), ProgramVersion.Current, protection, ClosedPorts: []);
 
     /// <summary>True if the member has started. A member publishes its name as soon as it has received the log.</summary>
     private static bool HasStarted(Member known) => known.Name.Length > 0;
@@ -201,7 +197,7 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
         return (self.IdText, string.Join(',', entries));
     }
 
-    /// <summary>Checks that the new machine can be reached. An earlier release sends no trial, and opens only its peer port.</summary>
+    /// <summary>Checks that the new machine can be reached. It opens its port for the API only during the trial.</summary>
     private async Task SeeAsync(JoinRequest asked, Offer offer, CancellationToken cancel)
     {
         Uri[] peer = offer.HasMember ? [ReadPeerUrl(asked.PeerUrl)] : [];

@@ -64,7 +64,7 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     public string RosterPath => PathOf(RosterName);
 
-    /// <summary>Null until this release has prepared the machine.</summary>
+    /// <summary>Null until <c>setup</c> or <c>node</c> has prepared the machine. Those of 0.2.0 wrote none.</summary>
     public RosterFile? Roster => File.Exists(RosterPath) ? RosterFile.Read(RosterPath) : null;
 
     public bool IsWorker => Roster?.Own.IsWorker == true;
@@ -92,6 +92,9 @@ public sealed class ClusterDirectory(string dataDirectory)
 
     /// <summary>The other members as fleetd has last seen them. They are known without a store, as after a change of address.</summary>
     public Host[] OtherMembers => Roster?.ListOtherMembers(SeenMembersPath) ?? [];
+
+    /// <summary>The hash of the token of the join, or the token itself before its migration.</summary>
+    internal string? StoredToken => Read(TokenName);
 
     internal string SeenMembersPath => RosterFile.SeenPathOf(Location);
 
@@ -123,7 +126,6 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// <param name="prefix">fleet's <c>etcd_key_prefix</c>.</param>
     public void Prepare(ClusterMember member, string machineId, string prefix)
     {
-        HashStoredToken();
         var known = Roster;
         bool hasCertificate = known is not null && ClusterCertificates.IsFor(Read(MemberName), member.Address);
         if (!IsWorker)
@@ -248,13 +250,13 @@ public sealed class ClusterDirectory(string dataDirectory)
         Write("joined", reply.InitialCluster);
         Publish(address);
         Write(MemberName, key.Pem);
-        bool isWorker = reply.Roster?.Own.IsWorker == true;
+        bool isWorker = reply.Roster.Own.IsWorker;
         Write("trusted.pem", isWorker ? reply.Authority : ClusterCertificates.WithoutKey(reply.Authority));
         WriteOrDelete(AuthorityName, isWorker ? null : reply.Authority);
-        WriteOrDelete(RosterName, reply.Roster?.ToJson());
+        Write(RosterName, reply.Roster.ToJson());
         ExternalEtcd.Save(reply.Etcd, EtcdDirectory);
-        Protection = reply.Inviter?.Protection ?? Protection.None;
-        Write(TokenName, HashOf(token));
+        Protection = reply.Inviter.Protection;
+        StoreHashOf(token);
         Stage = reply.InitialCluster.Length > 0 ? Stage.Admitted : Stage.Settled;
         Delete(CandidateName);
     }
@@ -263,16 +265,9 @@ public sealed class ClusterDirectory(string dataDirectory)
     /// True if this token has admitted the machine. The same authority is no proof of the same cluster, because a cluster that was restored keeps its authority.
     /// </summary>
     public bool HasJoinedWith(JoinToken token) =>
-        Stage != Stage.Left && Read(TokenName) is { } stored && (stored == HashOf(token) || stored == token.ToString());
+        Stage != Stage.Left && StoredToken is { } stored && (stored == HashOf(token) || stored == token.ToString());
 
-    /// <summary>Replaces the plain token that releases up to 0.4.0 have stored, because it may still admit workers.</summary>
-    public void HashStoredToken()
-    {
-        if (JoinToken.Parse(Read(TokenName) ?? "") is { } plain)
-        {
-            Write(TokenName, HashOf(plain));
-        }
-    }
+    internal void StoreHashOf(JoinToken token) => Write(TokenName, HashOf(token));
 
     /// <summary>True if the key is revoked, or belongs to another machine, of which this one is a copy.</summary>
     public bool NeedsNewKey(string machineId) => Stage == Stage.Removed || (FindRoster() is { } known && known.Own.Id != machineId);

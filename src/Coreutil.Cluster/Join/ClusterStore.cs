@@ -21,7 +21,7 @@ public sealed class ClusterStore : IDisposable
     private readonly ApiVersion _api;
     private readonly TimeProvider _time;
 
-    /// <exception cref="JoinException">This release has not prepared the machine.</exception>
+    /// <exception cref="JoinException">The machine is not prepared.</exception>
     public ClusterStore(ClusterDirectory cluster, Uri rootSocket, TimeProvider time, TimeSpan? timeout = null)
     {
         var file = cluster.Roster ?? throw new JoinException("this machine has not registered its key yet: run 'coreutil setup' first");
@@ -48,6 +48,8 @@ public sealed class ClusterStore : IDisposable
     public MembersApi? Members { get; }
 
     public RosterStore Roster => new(Keys, Paths);
+
+    public RegisteredReleases Releases => new(Keys, Paths);
 
     public SharedKeys SharedKeys => new(Keys, Paths, _cluster.Key, _time);
 
@@ -87,10 +89,7 @@ public sealed class ClusterStore : IDisposable
             _cluster.Stage = Stage.Settled;
         }
 
-        if (roster.MustClose)
-        {
-            await CloseRosterIfCompleteAsync(cancel);
-        }
+        await CloseRosterIfCompleteAsync(cancel);
     }
 
     /// <exception cref="JoinException">The store says that this machine was removed.</exception>

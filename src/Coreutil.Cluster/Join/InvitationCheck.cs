@@ -24,10 +24,9 @@ internal static class InvitationCheck
             throw new JoinException($"this machine no longer has the address {store.Own.Address}: run 'coreutil {command} --address NEW'");
         }
 
-        string[] unregistered = offer.IsWorker ? await store.CloseRosterIfCompleteAsync(cancel) : [];
-        if (unregistered.Length > 0)
+        if (await store.CloseRosterIfCompleteAsync(cancel) is [_, ..] unregistered)
         {
-            throw new JoinException($"workers need all members on this release: {Unregistered.Advise(unregistered, command)}");
+            throw new JoinException($"not all members have registered their keys: {Unregistered.Advise(unregistered, command)}");
         }
 
         if (offer.HasMember)
@@ -63,9 +62,9 @@ internal static class InvitationCheck
     }
 }
 
-/// <summary>The members of an upgraded cluster that have not registered their keys.</summary>
+/// <summary>The members that keep the roster open, because they have not registered their keys.</summary>
 public static class Unregistered
 {
     public static string Advise(string[] addresses, string command) =>
-        $"upgrade coreutil on {string.Join(" and ", addresses)}, and run 'coreutil {command}' there";
+        $"run 'coreutil {command}' on {string.Join(" and ", addresses)}, or remove a member that is gone";
 }

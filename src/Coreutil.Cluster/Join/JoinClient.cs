@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Cluster.Join;
@@ -32,6 +33,10 @@ internal static class JoinClient
 
             string reason = (await reply.Content.ReadAsStringAsync(cancel)).Trim();
             throw new JoinException($"{target} refuses: {reason}") { MayPass = reply.StatusCode == HttpStatusCode.ServiceUnavailable };
+        }
+        catch (JsonException failure)
+        {
+            throw new JoinException($"the answer of {target} is not that of an adjacent release: upgrade that cluster first", failure);
         }
         catch (HttpRequestException failure) when (isStranger)
         {

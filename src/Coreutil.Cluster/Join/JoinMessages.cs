@@ -8,27 +8,26 @@ namespace Coreutil.Cluster.Join;
 /// <param name="Claim">A random number that only this machine knows. It permits the machine to use the token again.</param>
 /// <param name="Name">The name of the new member.</param>
 /// <param name="PeerUrl">The URL where the other members will reach the new one. Empty if the machine cannot listen there.</param>
-/// <param name="Host">The machine with its key. Null from an earlier release.</param>
+/// <param name="Host">The machine with its key.</param>
 /// <param name="Proof">A signature by the earlier key of the machine, with which it may replace its own entry of the roster.</param>
-internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl, Host? Host = null, byte[]? Proof = null)
+internal sealed record JoinRequest(string Secret, string Claim, string Name, string PeerUrl, Host Host, byte[]? Proof = null)
 {
-    /// <summary>The member only checks the request. One of an earlier release ignores this, and admits the machine.</summary>
+    /// <summary>The member only checks the request.</summary>
     public bool IsTrial { get; init; }
 
+    /// <summary>The version of coreutil on the machine. Null from the release before this one.</summary>
+    public string? Version { get; init; }
+
     /// <summary>The text that <see cref="Proof"/> signs. It fits only this invitation and this new key.</summary>
-    public string TextToSign() => $"coreutil join {Secret} {Host?.Key}";
+    public string TextToSign() => $"coreutil join {Secret} {Host.Key}";
 }
 
 /// <summary>The positive answer. The machine now belongs to the cluster.</summary>
 /// <param name="Authority">The certificate of the cluster's authority. A member gets it with its key, so that it can invite others.</param>
 /// <param name="InitialCluster">All members, in the format of <c>etcd --initial-cluster</c>. Empty if the machine gets no member.</param>
-/// <param name="Roster">Null from an earlier release.</param>
 /// <param name="Etcd">Null if the cluster has built-in members.</param>
-public sealed record JoinReply(string Authority, string InitialCluster, RosterFile? Roster = null, ExternalEtcd? Etcd = null)
+public sealed record JoinReply(string Authority, string InitialCluster, RosterFile Roster, MemberView Inviter, ExternalEtcd? Etcd = null)
 {
-    /// <summary>Null from an earlier release.</summary>
-    public MemberView? Inviter { get; init; }
-
     /// <summary>The machine would be admitted, and is not yet. Such an answer has no authority.</summary>
     public bool IsTrial { get; init; }
 

@@ -133,7 +133,7 @@ internal sealed partial class JoinPort(ClusterMember member, ClusterDirectory cl
             var reply = await admission.AdmitAsync(asked, offer, caller, http.RequestAborted);
             if (!reply.IsTrial)
             {
-                LogAdmitted(log, offer.HasMember ? asked.PeerUrl : asked.Host!.Address, offer.IsWorker ? "worker" : "member", caller);
+                LogAdmitted(log, offer.HasMember ? asked.PeerUrl : asked.Host.Address, offer.IsWorker ? "worker" : "member", caller);
             }
 
             return (StatusCodes.Status200OK, JsonSerializer.Serialize(reply, JoinJson.Default.JoinReply));

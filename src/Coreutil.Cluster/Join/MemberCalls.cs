@@ -90,8 +90,7 @@ public sealed class MemberCalls : IDisposable
 
             using (reply)
             {
-                bool isOlder = reply.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Forbidden;
-                string reason = isOlder ? "it needs release 0.4.0 for that" : await reply.Content.ReadAsStringAsync(cancel);
+                string reason = await reply.Content.ReadAsStringAsync(cancel);
                 throw new JoinException($"{member.Address} refuses: {reason}") { MayPass = reply.StatusCode != HttpStatusCode.Conflict };
             }
         }

@@ -134,7 +134,7 @@ public sealed partial class InvitationSocket : IAsyncDisposable
         }
     }
 
-    /// <summary>The client of an earlier release sends nothing, and means a member.</summary>
+    /// <summary>A silent client must not hold up the others.</summary>
     private async Task<bool> AsksForWorkerAsync(Socket client, CancellationToken cancel)
     {
         using var late = new CancellationTokenSource(_retry, _time);

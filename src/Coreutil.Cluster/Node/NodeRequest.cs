@@ -77,7 +77,7 @@ public sealed record NodeRequest
     /// <exception cref="JoinException">No node has run in the directory.</exception>
     public static ClusterPlace PlaceIn(string dataDirectory) => new ClusterDirectory(dataDirectory) is { Roster: not null } files
         ? new(files, RootSocketIn(dataDirectory), FleetSocketIn(dataDirectory), "node")
-        : throw new JoinException($"no node of this release has run in {dataDirectory}: start it, or name its directory with --data-dir");
+        : throw new JoinException($"no node has run in {dataDirectory}: start it, or name its directory with --data-dir");
 
     public static bool HasRunIn(string dataDirectory) => Directory.Exists(Path.Combine(dataDirectory, "unitd"));
 

@@ -97,7 +97,7 @@ public sealed class GatePass(
     public async Task RecordAsync(DowntimeCause cause, CancellationToken cancel)
     {
         _baseline = (await ReadPatientlyAsync(cancel)).Measure(machineId, cause);
-        await WriteAsync(_baseline, cancel);
+        await store.WriteAsync(machineId, _baseline, cancel);
     }
 
     /// <summary>Returns null once all of this machine's baseline is healthy again, and otherwise what is missing.</summary>
@@ -183,30 +183,9 @@ public sealed class GatePass(
         }
     }
 
-    private async Task WriteAsync(Baseline baseline, CancellationToken cancel)
-    {
-        try
-        {
-            await store.WriteAsync(machineId, baseline, cancel);
-        }
-        catch (Exception refused) when (IsWorker && ClusterStore.IsFailure(refused))
-        {
-            report($"warning: a repeated run will not know what was healthy ({refused.Message}): upgrade the members first");
-        }
-    }
-
-    private async Task ForgetAsync(IEnumerable<string> machineIds, CancellationToken cancel)
-    {
-        if (!IsWorker)
-        {
-            await store.ForgetAsync(machineIds, cancel);
-        }
-        else if (machineIds.Contains(machineId))
-        {
-            // A member of 0.6.0 refuses this, as it has refused the baseline.
-            await store.ForgetAsync([machineId], cancel).EndAsync();
-        }
-    }
+    /// <summary>A worker may delete only its own baseline.</summary>
+    private Task ForgetAsync(IEnumerable<string> machineIds, CancellationToken cancel) =>
+        store.ForgetAsync(machineIds.Where(id => !IsWorker || id == machineId), cancel);
 
     /// <summary>The command that has the turn may be restarting a member, so an election is no failure.</summary>
     private async Task<Gate> ReadPatientlyAsync(CancellationToken cancel) =>

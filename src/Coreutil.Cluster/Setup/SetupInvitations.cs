@@ -29,12 +29,6 @@ public sealed class SetupInvitations : IAsyncDisposable
         (_cluster, _time) = (place.Files, time);
         var member = InstalledServices.MemberAt(_cluster.Address!, Requirements.MachineId());
         _endpoint = new(member.Address, member.JoinPort);
-        if (_cluster.Roster is null)
-        {
-            // The program was upgraded, and 'coreutil setup' has not run since. Only that registers the key, but an invitation needs none.
-            _cluster.Prepare(member, member.Name, new FleetConfig().EtcdKeyPrefix);
-        }
-
         _store = new(_cluster, member.RootSocket, time);
         _admission = new(place, _store, time);
         _port = new(member, _cluster, _admission, log, time);

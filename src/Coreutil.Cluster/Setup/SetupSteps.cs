@@ -4,6 +4,7 @@ using Coreutil.CloudInit;
 using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Net;
 using Coreutil.Core.Terminals;
@@ -69,6 +70,11 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var entry = new ClusterEntry(_cluster, member, choices, settings, report, time);
         var way = entry.Decide();
         CheckIdentity(way, member, choices);
+        if (way != EntryWay.Join && await ReleaseGuard.FindObstacleAsync(_cluster, ProgramVersion.Current, time, cancel) is { } obstacle)
+        {
+            throw new SetupException(obstacle);
+        }
+
         await CheckPortsAsync(way, choices.Ports, cancel);
         var changes = new ServiceChanges(_cluster, executable);
         bool restartsMember = way == EntryWay.Continue && await WillRestartMemberAsync(member, choices, settings, changes, cancel);

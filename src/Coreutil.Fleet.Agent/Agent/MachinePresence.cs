@@ -44,6 +44,9 @@ public sealed class MachinePresence(
     /// <summary>True once all states were published after the last registration.</summary>
     public Func<bool> HasReported { get; init; } = () => true;
 
+    /// <summary>Returns why this release may not work beside those of the other machines, or null.</summary>
+    public Func<CancellationToken, Task<string?>> FindObstacleAsync { get; init; } = _ => Task.FromResult<string?>(null);
+
     /// <summary>Sends the next heartbeat at once, because the description of the machine has changed.</summary>
     public void OnChanged() => _changed.TrySetResult();
 
@@ -53,6 +56,7 @@ public sealed class MachinePresence(
     {
         var pause = _firstPause;
         Type? told = null;
+        string? toldObstacle = null;
         for (; ; )
         {
             try
@@ -61,6 +65,20 @@ public sealed class MachinePresence(
                 _changed = Waiting.NewSignal();
                 var machine = Describe();
                 NoteAddress(machine);
+                if (_index == 0 && await FindObstacleAsync(cancel) is { } obstacle)
+                {
+                    // The others may have been stopped for an upgrade. Their registrations then expire.
+                    if (obstacle != toldObstacle)
+                    {
+                        log.WaitingForRelease(obstacle);
+                    }
+
+                    toldObstacle = obstacle;
+                    Progress.End();
+                    await Task.Delay(_firstPause, time, cancel);
+                    continue;
+                }
+
                 long sentAt = time.GetTimestamp();
                 bool wasRegistered = _index > 0;
                 bool? beat = await BeatAsync(machine, cancel);

@@ -36,19 +36,16 @@ public sealed class Roster
         IsClosed = isClosed;
     }
 
-    /// <summary>The roster of a cluster that an earlier release has made.</summary>
+    /// <summary>Stands in until the store has answered, because the members may have changed.</summary>
     public static Roster Open { get; } = new([], isClosed: false);
 
     public ImmutableSortedDictionary<string, Host> Hosts { get; }
 
     /// <summary>
-    /// The first worker, removal or restore closes the roster. Until then the authority's certificates count, so that machines of caacb7b,
-    /// which register no key, can join and work.
+    /// True as soon as all members have registered their keys, so from the beginning of a cluster. Until then the authority's certificates
+    /// count, because the members of a cluster from 0.2.0 need each other for the quorum that stores their keys.
     /// </summary>
     public bool IsClosed { get; }
-
-    /// <summary>True if a machine was removed while a member had not registered its key, so it still has access.</summary>
-    public bool MustClose => !IsClosed && Hosts.Values.Any(host => host.IsRemoved);
 
     /// <summary>The machines with all rights that are not removed.</summary>
     public IEnumerable<Host> Members => Hosts.Values.Where(host => host is { IsWorker: false, IsRemoved: false });

@@ -1,11 +1,11 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Core.Releases;
+
 namespace Coreutil.Fleetctl.Setup;
 
 /// <summary>Finds the hosts that cannot run the release, or cannot have their place in the cluster.</summary>
 internal sealed class HostRules(SetupPlan plan)
 {
-    /// <summary>The first release with <c>coreutil setup --rolling</c>.</summary>
-    private static readonly Version _oldest = new(0, 6, 0);
-
     private readonly HostSurvey[] _hosts = plan.Hosts;
 
     /// <summary>The member whose list of machines says who belongs to the cluster. Null if no member has answered with one.</summary>
@@ -15,7 +15,7 @@ internal sealed class HostRules(SetupPlan plan)
 
     private IEnumerable<Finding> FindFaults(HostSurvey host)
     {
-        string?[] faults = [WhyNoProgram(host), WhyNotInCluster(host), .. host.DowngradeObstacles];
+        string?[] faults = [WhyNoProgram(host) ?? WhyNotBesideOthers(host), WhyNotInCluster(host), .. host.DowngradeObstacles];
         return faults.OfType<string>().Select(fault => new Finding(host, fault, IsFault: true));
     }
 
@@ -32,9 +32,15 @@ internal sealed class HostRules(SetupPlan plan)
             return $"it has coreutil {host.Version}, and {wanted} would be a downgrade: give --release a newer one, or add --downgrade";
         }
 
-        if (wanted is null || wanted < _oldest)
+        if (wanted is null)
         {
-            return $"it needs coreutil {_oldest} or later: name the directory of such a release with --release";
+            return "it has no coreutil: name the directory of a release with --release";
+        }
+
+        if (wanted < ReleaseRule.Before(Version.Parse(ProgramVersion.Current)))
+        {
+            return $"coreutil {wanted} is too old for fleetctl {ProgramVersion.Current}: "
+                + "use the fleetctl of that release, or name a later one with --release";
         }
 
         if (plan.Release is not { } release)
@@ -48,6 +54,18 @@ internal sealed class HostRules(SetupPlan plan)
         }
 
         return null;
+    }
+
+    /// <summary>Only the first host is judged, because each further one finds its release running.</summary>
+    private string? WhyNotBesideOthers(HostSurvey host)
+    {
+        if (host != plan.Order[0] || _witness is null)
+        {
+            return null;
+        }
+
+        var others = _witness.RunningReleases.Where(running => running.Name != host.OwnAddress);
+        return ReleaseRule.FindObstacle($"{plan.VersionOf(host)}", others);
     }
 
     private string? WhyNotInCluster(HostSurvey host)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 using Coreutil.Core.Net;
+using Coreutil.Core.Releases;
 
 namespace Coreutil.Fleetctl.Setup;
 
@@ -77,6 +78,10 @@ internal sealed partial class HostSurvey(RemoteHost host, bool isWorker, string[
         .Select(row => row.Split(['\t', ' '], StringSplitOptions.RemoveEmptyEntries))
         .Select(cells => (Id: cells[0].TrimEnd('.'), Address: cells[1], State: cells[^2]))
         .Where(machine => machine.State != "removed");
+
+    /// <summary>The release of each machine of its cluster whose fleetd runs, with its address as the name.</summary>
+    public IEnumerable<RunningRelease> RunningReleases =>
+        All("running").Select(line => line.Split(' ')).Select(words => new RunningRelease(words[0], words[1]));
 
     /// <summary>The private networks in which it has an address, without those of its default route and of containers.</summary>
     public IEnumerable<IPNetwork> PrivateNetworks

@@ -6,8 +6,6 @@ namespace Coreutil.Fleetctl.Setup;
 /// <summary>Finds what a host lacks for the options behind <c>--</c>, and the ports that other programs have taken there.</summary>
 internal sealed class OptionRules(SetupPlan plan)
 {
-    private static readonly Version _firstWithFence = new(0, 7, 0);
-
     /// <summary>The ports of etcd's clients, which it opens only on the loopback interface.</summary>
     private static readonly int[] _clientPorts = [2379, 4001];
 
@@ -19,11 +17,6 @@ internal sealed class OptionRules(SetupPlan plan)
     private IEnumerable<string> FindFaults(HostSurvey host)
     {
         var options = plan.OptionsOf(host);
-        if (options.IsOn("--fence") is not null && plan.VersionOf(host) < _firstWithFence)
-        {
-            yield return $"--fence needs coreutil {_firstWithFence}: upgrade it with --release";
-        }
-
         foreach (string file in options.Files.Except(host.All("file")))
         {
             yield return $"it has no file {file}: the options name files on the hosts, so copy it there";

@@ -44,6 +44,7 @@ survey() {
   [ ! -f "$cluster/trusted.pem" ] || echo "cluster=$(sed /END/q "$cluster/trusted.pem" | tr -d '\n' | sha256sum)"
   if sha256sum --status -c "$cache/program"; then echo "archive=$(cat "$cache/installed")"; fi
   coreutil setup list | sed '1d; s/^/machine=/'
+  coreutil setup list --versions | awk 'NR > 1 && $NF != "-" { print "running=" $2, $NF }'
   grep -h '^FLEET_INGRESS' /etc/default/fleet | tr -d "\"'"
   grep -hs '^Environment=PORT=' /run/fleet/units/* | sed 's/.*=/unit-port=/'
   survey_network

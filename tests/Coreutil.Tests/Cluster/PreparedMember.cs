@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
@@ -84,8 +85,9 @@ public abstract class PreparedMember : IAsyncDisposable
 
     protected Task<Roster> ReadRosterAsync() => Store.Roster.ReadAsync(Cancel);
 
-    protected Task PublishAsync(MachineState machine) =>
-        Etcd.SetAsync(Store.Paths.MachineObject(machine.Id), RegistryJson.WriteMachine(machine with { IsNative = true }));
+    protected Task PublishAsync(MachineState machine, string? version = null) => Etcd.SetAsync(
+        Store.Paths.MachineObject(machine.Id),
+        RegistryJson.WriteMachine(machine with { IsNative = true, CoreutilVersion = version ?? ProgramVersion.Current }));
 
     /// <summary>Admits a worker, and gives it its files.</summary>
     protected async Task<Host> AddWorkerAsync(string name = "w")
@@ -95,6 +97,6 @@ public abstract class PreparedMember : IAsyncDisposable
         var reply = await Admission.AdmitAsync(request, new(IsWorker: true), IPAddress.Loopback, Cancel);
         FilesOf(name).Join(reply, key, worker.Address, new("fingerprint", request.Secret));
         FilesOf(name).Prepare(worker, name, Prefix);
-        return reply.Roster!.Own;
+        return reply.Roster.Own;
     }
 }

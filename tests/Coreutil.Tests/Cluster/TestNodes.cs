@@ -32,7 +32,7 @@ internal sealed class TestNodes : IAsyncDisposable
         return TargetOf(output.ToString());
     }
 
-    /// <summary>Sends a request to join without a trial, as release 0.3.0 does.</summary>
+    /// <summary>Sends a request to join without a trial.</summary>
     public static async Task<JoinReply> AskToJoinAsync(
         ClusterMember member, Host host, JoinTarget target, string claim, MachineKey? earlier = null)
     {

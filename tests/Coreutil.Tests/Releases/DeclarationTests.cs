@@ -2,7 +2,7 @@ using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Releases;
 
-/// <summary>A script that works with a release must keep working (tests/releases/README.md).</summary>
+/// <summary>A script that works with the last release must keep working (tests/releases/README.md).</summary>
 public sealed class DeclarationTests : IDisposable
 {
     private const string ListFile = "declarations.txt";
@@ -28,6 +28,9 @@ public sealed class DeclarationTests : IDisposable
         ReleaseLists.AssertNothingIsLost(_directory, ListFile, ["applet etcd", "applet new", "flag etcd --name VALUE"]);
         var failure = Record.Exception(() => ReleaseLists.AssertNothingIsLost(_directory, ListFile, ["applet etcd", "flag etcd --name"]));
 
-        Assert.EndsWith("does not:\nfirst: flag etcd --name VALUE", failure?.Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "first/declarations.txt has these entries, and today's program does not:\nflag etcd --name VALUE",
+            failure?.Message,
+            StringComparison.Ordinal);
     }
 }

@@ -51,7 +51,7 @@ public sealed class ShownVersionTests : IAsyncDisposable
 
         var shown = RowsOf(await TestNodes.RunAsync(node, "list --versions")).ToDictionary(row => row[0].TrimEnd('.'), row => row[^1]);
 
-        Assert.Equal(("<0.4.0", "12.0.1", "1?2??", "-"), (shown["earlier"], shown["later"], shown["odd"], shown["upstream"]));
+        Assert.Equal(("-", "12.0.1", "1?2??", "-"), (shown["earlier"], shown["later"], shown["odd"], shown["upstream"]));
 
         Task RegisterAsync(string id, string json) => store.Keys.SetAsync(store.Paths.MachineObject(id), json, new(), Cancel);
     }

@@ -22,9 +22,6 @@ internal static partial class FleetdLog
     [LoggerMessage(6, LogLevel.Warning, "{Warning}")]
     public static partial void LogMisleadingSetting(this ILogger log, string warning);
 
-    [LoggerMessage(7, LogLevel.Warning, "Cannot replace the stored token by its hash: {Cause}; run 'coreutil setup'")]
-    public static partial void LogTokenKept(this ILogger log, string cause);
-
     [LoggerMessage(8, LogLevel.Warning, "{Report}")]
     public static partial void LogDamagedFile(this ILogger log, string report);
 }

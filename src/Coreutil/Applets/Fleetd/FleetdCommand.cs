@@ -3,6 +3,7 @@ using Coreutil.Applets.Membership;
 using Coreutil.Cluster.Access;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Migrations;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
@@ -39,7 +40,6 @@ internal static class FleetdCommand
             log.LogStarting(FleetVersion.Current);
             Array.ForEach(warnings, log.LogMisleadingSetting);
             var place = await LocalCluster.OpenAsync(config, log.LogDamagedFile, cancel);
-            HashStoredToken(place, log);
             OomScore.Protect();
             var openFiles = OpenFiles.Raise(OpenFiles.OfDaemon);
             var manager = LocalUnitManager.Choose(context, config);
@@ -74,19 +74,6 @@ internal static class FleetdCommand
         }
     }
 
-    /// <summary>A machine may be upgraded without <c>coreutil setup</c>. A full disk must not keep its fleetd from starting.</summary>
-    private static void HashStoredToken(ClusterPlace? place, ILogger log)
-    {
-        try
-        {
-            place?.Files.HashStoredToken();
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            log.LogTokenKept(failure.Reason());
-        }
-    }
-
     /// <summary>Starts what a fleetd of <c>coreutil setup</c> does beside its units.</summary>
     private static Task[] ServeCluster(AppletContext context, ClusterPlace place, FleetDaemon daemon, ILogger log, CancellationToken cancel)
     {
@@ -96,6 +83,7 @@ internal static class FleetdCommand
             new OldMemberWatch(place, log, context.Time).RunAsync(cancel),
             new ChangeBackups(context.ExecutablePath, () => daemon.RegistryOfLeader, log, context.Time).RunAsync(cancel),
             SeenMembers.RunAsync(place.Files, daemon.Roster!, log, cancel),
+            ClusterMigrations.RunAsync(place, daemon.Roster!, log, context.Time, cancel),
             SetupTokens.RunAsync(place, daemon.Roster!, log, context.Time, cancel),
         ];
     }

@@ -14,7 +14,6 @@ namespace Coreutil.Applets.Membership;
 internal static class ListCommand
 {
     private const int IdLength = 8;
-    private const string FirstReportedVersion = "0.4.0";
 
     public static Command Create(AppletContext context, string applet, Func<ParseResult, ClusterPlace> findPlace)
     {
@@ -39,12 +38,11 @@ internal static class ListCommand
                 $"{place.Applet}: warning: {machine.Label} no longer has its address: run 'coreutil {place.Applet} --address NEW' there");
         }
 
-        if (facts.Roster.MustClose)
+        string[] unregistered = [.. machines.Where(one => one is { Member: not null, Host: null }).Select(one => one.Known.Address)];
+        if (!facts.Roster.IsClosed && unregistered.Length > 0)
         {
-            var unregistered = machines.Where(machine => machine is { Member: not null, Host: null });
-            string[] missing = [.. unregistered.Select(machine => machine.Known.Address)];
-            string advice = Unregistered.Advise(missing.Length > 0 ? missing : [store.Own.Address], place.Applet);
-            await context.Error.WriteLineAsync($"{place.Applet}: warning: the keys of removed machines still count: {advice}");
+            string advice = Unregistered.Advise(unregistered, place.Applet);
+            await context.Error.WriteLineAsync($"{place.Applet}: warning: each certificate of the cluster's CA still counts: {advice}");
         }
     }
 
@@ -87,12 +85,7 @@ internal static class ListCommand
         machine.Host switch { null => "none", { IsRemoved: true } => "revoked", _ => "registered" };
 
     /// <summary>Only a running fleetd tells the version, because an absent machine may have got another one since.</summary>
-    private static string? VersionOf(MachineState? registered) => registered switch
-    {
-        null or { IsNative: false } => null,
-        { CoreutilVersion: "" } => $"<{FirstReportedVersion}",
-        _ => registered.CoreutilVersion,
-    };
+    private static string? VersionOf(MachineState? registered) => registered?.CoreutilVersion is { Length: > 0 } version ? version : null;
 
     private static string OrDash(string text) => text.Length > 0 ? text : "-";
 

@@ -16,12 +16,6 @@ internal static class InviteCommand
         string socket = NodeRequest.InvitationSocketIn(dataDirectory);
         try
         {
-            if (isWorker)
-            {
-                // A node of an earlier release would take the request for that of a member.
-                NodeRequest.PlaceIn(dataDirectory);
-            }
-
             var (command, warnings) = await InvitationSocket.AskAsync(socket, isWorker, cancel);
             Array.ForEach(warnings, warning => context.Error.WriteLine($"node: warning: {warning}"));
             double minutes = Invitations.Validity.TotalMinutes;

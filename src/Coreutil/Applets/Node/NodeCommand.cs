@@ -6,6 +6,7 @@ using Coreutil.Cluster.Access;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Migrations;
 using Coreutil.Cluster.Node;
 using Coreutil.Confd;
 using Coreutil.Confd.Settings;
@@ -92,6 +93,7 @@ internal static partial class NodeCommand
                 new OldMemberWatch(place, log, context.Time).RunAsync,
                 stop => invitations.ServeTokensAsync(fleet.Roster!, stop),
                 stop => SeenMembers.RunAsync(place.Files, fleet.Roster!, log, stop),
+                stop => ClusterMigrations.RunAsync(place, fleet.Roster!, log, context.Time, stop),
                 stop => member.FollowGroupAsync(context.Time, stop),
             ];
             await Waiting.UntilFirstEndAsync(parts, cancel);

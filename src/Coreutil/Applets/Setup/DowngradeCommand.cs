@@ -1,14 +1,16 @@
 using System.CommandLine;
 using Coreutil.Applets.Membership;
-using Coreutil.Cluster.Downgrades;
 using Coreutil.Cluster.Setup;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Releases;
 
 namespace Coreutil.Applets.Setup;
 
-/// <summary>Prepares this machine for the installation of the release before this one. Standard output has only the obstacles.</summary>
+/// <summary>Checks that this machine can go back to the release before this one. Standard output has only the obstacle.</summary>
 internal static class DowngradeCommand
 {
+    private static readonly Version _previous = ReleaseRule.Before(Version.Parse(ProgramVersion.Current));
+
     public static Command Create(AppletContext context, string applet)
     {
         var version = new Argument<string>("VERSION") { Description = "the release that you are going to install" };
@@ -20,24 +22,33 @@ internal static class DowngradeCommand
 
         async Task RunAsync(string wanted, bool onlyChecks, CancellationToken cancel)
         {
-            if (!Version.TryParse(wanted, out var release))
+            if (!Version.TryParse(wanted, out _))
             {
-                throw new WrongOptionException($"{wanted} is no version such as {DowngradeRules.Previous}.0");
+                throw new WrongOptionException($"{wanted} is no version such as {_previous}.0");
             }
 
             Requirements.Check();
-            var steps = new DowngradeSteps(line => context.Error.WriteLine($"{applet}: {line}"), context.Time);
-            string[] obstacles = await steps.FindObstaclesAsync(release, cancel);
-            if (obstacles.Length > 0)
+            if (await FindObstacleAsync(wanted, context.Time, cancel) is { } obstacle)
             {
-                await context.Out.WriteLineAsync(string.Join('\n', obstacles));
-                throw new SetupException($"this machine cannot go back to {release} yet, and nothing was changed");
+                await context.Out.WriteLineAsync(obstacle);
+                throw new SetupException($"this machine cannot go back to {wanted} yet, and nothing was changed");
             }
 
             if (!onlyChecks)
             {
-                await context.Error.WriteLineAsync($"{applet}: this machine is ready for {release}");
+                await context.Error.WriteLineAsync($"{applet}: this machine is ready for {wanted}");
             }
         }
+    }
+
+    private static async Task<string?> FindObstacleAsync(string wanted, TimeProvider time, CancellationToken cancel)
+    {
+        if (ReleaseRule.ReleaseOf(wanted) != _previous)
+        {
+            return $"coreutil {ProgramVersion.Current} goes back only to {_previous}, not to {wanted}: "
+                + "see \"Downgrade\" in the guide to upgrades";
+        }
+
+        return await ReleaseGuard.FindObstacleAsync(new(LocalCluster.Root), wanted, time, cancel);
     }
 }

@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleetctl.Setup.Options;
 using static Coreutil.Tests.Applets.Fleetctl.SketchedHosts;
 
@@ -6,9 +7,9 @@ namespace Coreutil.Tests.Applets.Fleetctl;
 // docs/reference/remote-setup.md, "What it checks": the options behind --, and the ports that other programs have.
 public sealed class SetupOptionTests : IDisposable
 {
-    private const string Member = "cluster=a;has=ca-key;version=0.6.0;has=restic;machine=1... 10.0.0.1 n1 member up registered";
+    private const string Member = "cluster=a;has=ca-key;version=0.7.0;has=restic;machine=1... 10.0.0.1 n1 member up registered";
 
-    private readonly SketchedHosts _hosts = new("0.6.0");
+    private readonly SketchedHosts _hosts = new(ProgramVersion.Current);
 
     public void Dispose() => _hosts.Dispose();
 
@@ -51,14 +52,13 @@ public sealed class SetupOptionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--fence", "", "--fence needs coreutil 0.7.0")]
     [InlineData("--etcd http://a:1 --etcd-ca-file /ca", "", "no file /ca")]
     [InlineData("--etcd http://a:1 --etcd-ca-file /ca", "file=/ca", null)]
     [InlineData("--backup vault", "has=restic", "no secret vault")]
     [InlineData("--backup vault", $"{Member};has=secrets;secret=other", "no secret vault")]
     [InlineData("--backup vault", $"{Member};has=secrets;secret=vault", null)]
     [InlineData("--backup vault", Member, null)]
-    public void An_option_needs_its_release_its_file_and_its_secret(string options, string facts, string? fault) =>
+    public void An_option_needs_its_file_and_its_secret(string options, string facts, string? fault) =>
         AssertFault(fault, options, facts);
 
     [Theory]

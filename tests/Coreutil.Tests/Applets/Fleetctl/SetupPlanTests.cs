@@ -32,6 +32,27 @@ public sealed class SetupPlanTests : IDisposable
         Assert.Contains(fault, Assert.Single(FaultsOf(Plan(hosts))), StringComparison.Ordinal);
 
     [Theory]
+    [InlineData("0.8.0", "0.8.0", "n1: coreutil 0.10.0 cannot work beside 0.8.0 on 10.0.0.2")]
+    [InlineData("0.8.0", "0.9.0", null)]
+    [InlineData("0.9.0", "0.10.0", null)]
+    public void An_upgrade_skips_no_release_that_runs_on_another_machine(string first, string second, string? fault)
+    {
+        string running = $"running=10.0.0.1 {first};running=10.0.0.2 {second};{Member}";
+
+        string[] faults = FaultsOf(Plan($"own=10.0.0.1;{running}", $"own=10.0.0.2;{running}"));
+
+        Assert.Equal(fault is null ? [] : [fault], faults.Select(one => one.Split(',')[0]));
+    }
+
+    [Fact]
+    public void A_release_before_the_last_one_needs_its_own_fleetctl()
+    {
+        using var old = new SketchedHosts("0.6.0");
+
+        Assert.Contains("use the fleetctl of that release", Assert.Single(FaultsOf(old.Plan(""))), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("--private-ports --backup=vault", "'dnf install -y nftables restic'")]
     [InlineData("--private-ports=false --backup vault", "'dnf install -y restic'")]
     public void An_option_needs_its_package(string options, string command) =>

@@ -145,10 +145,12 @@ internal sealed class CallerSite : IAsyncDisposable
             With("invitation", invitation.Token.Secret), With("used-invitation", invitation.Token.Secret),
         ];
 
-        Caller With(string name, string secret) => new(name, valid.Url)
+        Caller With(string name, string secret)
         {
-            Body = JsonSerializer.Serialize(new JoinRequest(secret, Claim: name, name, PeerUrl: "", null), JoinJson.Default.JoinRequest),
-        };
+            var unusable = new Host(name, "127.0.0.1", Port: 1, Key: "");
+            var request = new JoinRequest(secret, Claim: name, name, PeerUrl: "", unusable);
+            return new(name, valid.Url) { Body = JsonSerializer.Serialize(request, JoinJson.Default.JoinRequest) };
+        }
     }
 
     private Caller[] WithKeys(Uri port) =>

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Releases;
 using Coreutil.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -14,8 +15,6 @@ public sealed class JoinStepsTests : PreparedMember
     private int _requests;
 
     private JoinTarget Target => new("127.0.0.1", Member.JoinPort, new(Store.Own.Fingerprint, "secret"));
-
-    private JoinReply Admitted => new(Files.Authority, "a=url");
 
     [Theory]
     [InlineData(403, 1, 0)]
@@ -40,13 +39,20 @@ public sealed class JoinStepsTests : PreparedMember
     }
 
     [Fact]
-    public async Task A_release_that_takes_the_trial_for_the_join_is_not_asked_again()
+    public async Task A_member_whose_release_is_not_adjacent_gets_only_the_trial()
     {
-        await using var port = await ServeAsync(Admitted);
+        await using var port = await ServeAsync(WithInviter("0.4.0"));
 
-        await JoinAsync(Target);
+        Assert.Matches("beside 0.4.0 on 127.0.0.1", await RefusalOfAsync(JoinAsync(Target with { Patience = TimeSpan.FromSeconds(2) })));
+        Assert.Equal((1, null), (_requests, FilesOf("b").JoinedCluster));
+    }
 
-        Assert.Equal((1, "a=url"), (_requests, FilesOf("b").JoinedCluster));
+    [Fact]
+    public async Task An_answer_that_names_no_release_is_refused()
+    {
+        await using var port = await ServeAsync(200, """{"Authority":"","InitialCluster":"a=url"}""");
+
+        Assert.Matches("not that of an adjacent release", await RefusalOfAsync(JoinAsync(Target)));
     }
 
     [Fact]
@@ -58,7 +64,8 @@ public sealed class JoinStepsTests : PreparedMember
 
         await JoinAsync(Target);
 
-        Assert.Matches("^warning: .*cannot connect.*\nwarning: the clock.*\nwarning: 0.0.1 runs", string.Join('\n', Reports));
+        string warnings = $"^warning: .*cannot connect.*\nwarning: the clock.*\nwarning: {PreviousRelease.Version} runs";
+        Assert.Matches(warnings, string.Join('\n', Reports));
     }
 
     [Fact]
@@ -103,8 +110,8 @@ public sealed class JoinStepsTests : PreparedMember
         Assert.Matches("cannot listen on its port for members", await RefusalOfAsync(JoinAsync(target, machine)));
     }
 
-    private JoinReply WithInviter() =>
-        Admitted with { Roster = Files.Roster, Inviter = new(Store.Own, DateTimeOffset.UnixEpoch, "0.0.1", Protection.None, []) };
+    private JoinReply WithInviter(string version = PreviousRelease.Version) =>
+        new(Files.Authority, "a=url", Files.Roster!, new(Store.Own, DateTimeOffset.UnixEpoch, version, Protection.None, []));
 
     private Task JoinAsync(JoinTarget target, ClusterMember? machine = null) =>
         new JoinSteps(FilesOf("b"), machine ?? MachineNamed("b"), "b", Reports.Add, new EagerTime()).RunAsync(target, Cancel).Soon();

@@ -21,17 +21,33 @@ public sealed class AdmissionTests : PreparedMember
         await PublishAsync(new() { Id = "w", HasLostAddress = true });
 
         Assert.Matches("same machine ID", await RefusalOfAsync(AdmitAsync(request, _forWorker)));
-        Assert.Equal(request.Host!.Port, (await AdmitAsync(signed, _forWorker)).Roster!.Own.Port);
+        Assert.Equal(request.Host.Port, (await AdmitAsync(signed, _forWorker)).Roster.Own.Port);
     }
 
     [Fact]
-    public async Task A_copy_of_a_member_is_refused_even_if_its_release_sends_no_machine_key()
+    public async Task A_copy_of_a_member_is_refused_by_its_name()
     {
         await StartAsync();
         var copy = MachineNamed(Etcd.Config.Name);
         using var ports = new TrialPorts(copy, daemonsRun: false);
 
-        Assert.Matches("same machine ID", await RefusalOfAsync(AdmitAsync(RequestOf(copy) with { Host = null }, new())));
+        Assert.Matches("same machine ID", await RefusalOfAsync(AdmitAsync(RequestOf(copy), new())));
+    }
+
+    [Theory]
+    [InlineData("0.8.0", "0.9.1", null)]
+    [InlineData("0.8.0", null, null)]
+    [InlineData("0.8.0", "0.10.0", "first bring all machines to 0.9")]
+    [InlineData("0.9.0", null, "install 0.9 here")]
+    public async Task A_machine_joins_only_beside_an_adjacent_release(string running, string? asking, string? refusal)
+    {
+        await StartAsync();
+        await PublishAsync(new() { Id = "a" }, running);
+
+        var failure = await Record.ExceptionAsync(() => AdmitAsync(RequestOf(MachineNamed("w")) with { Version = asking }, _forWorker));
+
+        Assert.Matches(refusal ?? "^$", failure?.Message ?? "");
+        Assert.Equal(refusal is null, (await ReadRosterAsync()).Hosts.ContainsKey("w"));
     }
 
     [Theory]
@@ -40,6 +56,7 @@ public sealed class AdmissionTests : PreparedMember
     [InlineData("nonsense", "is not an https URL")]
     public async Task A_member_needs_a_peer_port_with_TLS(string url, string reason)
     {
+        await StartAsync();
         var request = RequestOf(Member) with { PeerUrl = url.Replace("PORT", $"{Member.PeerPort}", StringComparison.Ordinal) };
 
         Assert.Matches(reason, await RefusalOfAsync(AdmitAsync(request, new())));

@@ -14,10 +14,8 @@ public sealed class MemberCallsTests : PreparedMember
 {
     [Theory]
     [InlineData(200, "eMoving\n", "the removal is not complete")]
-    [InlineData(404, "", "no member has confirmed.*needs release 0.4.0")]
     [InlineData(503, "no quorum", "no member has confirmed.*no quorum")]
     [InlineData(409, "never", "^node: 127.0.0.1 refuses: never")]
-    [InlineData(403, "", "needs release 0.4.0")]
     [InlineData(200, "eNo room\nfailed\n", "^No room\n.*not complete")]
     public async Task A_machine_has_not_left_until_a_member_confirms_it(int status, string body, string reason)
     {

@@ -85,7 +85,7 @@ public sealed class RemovalTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_certificate_of_the_authority_counts_only_until_the_first_worker()
+    public async Task A_certificate_of_the_authority_counts_only_until_an_open_roster_is_migrated()
     {
         var member = await _nodes.StartAsync(_nodes.Request("a"));
         await InviteAsync(member);
@@ -94,12 +94,19 @@ public sealed class RemovalTests : IAsyncDisposable
         File.Copy(new ClusterDirectory(member.DataDirectory).SecretKeyFile, new ClusterDirectory(stranger.DataDirectory).SecretKeyFile);
         new ClusterDirectory(stranger.DataDirectory).Prepare(stranger.Member, "s", "/");
         string[] urls = [member.Member.PeerUrl, member.Member.ApiUrl.OriginalString];
+        using var store = StoreOf(member);
+        await UntilAnswersAreAsync(false);
 
-        // Machines of caacb7b have only such a certificate.
-        Assert.DoesNotContain(false, await Task.WhenAll(urls.Select(AnswersAsync)));
+        // Up to 0.7.0, a cluster without a worker or a removal lacked this key.
+        await store.Keys.DeleteAsync(store.Paths.RosterClosed, new(), Cancel);
+        await UntilAnswersAreAsync(true);
 
-        await _nodes.JoinAsync(member, "w", isWorker: true);
-        await UntilAsync(async () => !(await Task.WhenAll(urls.Select(AnswersAsync))).Contains(true));
+        await _nodes.StopAsync(member);
+        await _nodes.StartAsync(member);
+        await UntilAnswersAreAsync(false);
+
+        Task UntilAnswersAreAsync(bool wanted) =>
+            UntilAsync(async () => !(await Task.WhenAll(urls.Select(AnswersAsync))).Contains(!wanted));
 
         async Task<bool> AnswersAsync(string url)
         {

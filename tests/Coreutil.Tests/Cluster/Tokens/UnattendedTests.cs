@@ -33,14 +33,17 @@ public sealed class UnattendedTests : IAsyncDisposable
 
         // Release 0.4.0 has written this.
         await File.WriteAllTextAsync($"{worker.DataDirectory}/cluster/token", $"{target.Token}", Cancel);
-        await PrepareAndSearchAsync();
+        await _nodes.StartAsync(worker);
+        await Eventually.IsTrueAsync(() => !HasToken(), "the plain token stays");
 
         async Task PrepareAndSearchAsync()
         {
             await PrepareAsync(worker);
-            string[] files = Directory.GetFiles(worker.DataDirectory, "*", SearchOption.AllDirectories);
-            Assert.DoesNotContain(files, file => File.ReadAllText(file).Contains(target.Token.Secret, StringComparison.Ordinal));
+            Assert.False(HasToken());
         }
+
+        bool HasToken() => Directory.GetFiles($"{worker.DataDirectory}/cluster", "*", SearchOption.AllDirectories)
+            .Any(file => File.ReadAllText(file).Contains(target.Token.Secret, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -1,10 +1,11 @@
 using Coreutil.Cluster.Join;
+using Coreutil.Cluster.Setup;
 using Coreutil.Fleet.Settings;
 
-namespace Coreutil.Cluster.Setup;
+namespace Coreutil.Cluster.Migrations;
 
 /// <summary>
-/// Completes the settings that <c>coreutil setup</c> has written, so that an upgrade of the program needs no second setup.
+/// Completes the settings that <c>coreutil setup</c> of 0.2.0 has written, so that an upgrade of the program needs no second setup.
 /// </summary>
 public static class SetupDefaults
 {

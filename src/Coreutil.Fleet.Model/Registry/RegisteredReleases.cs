@@ -1,0 +1,23 @@
+using Coreutil.Core.Releases;
+using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Machines;
+
+namespace Coreutil.Fleet.Registry;
+
+/// <summary>Asks <see cref="ReleaseRule"/> about the machines whose fleetd is registered. Those with upstream's fleetd do not count.</summary>
+public sealed class RegisteredReleases(IKeysApi keys, RegistryKeys paths)
+{
+    /// <summary>Returns why the machine may not run this version, or null. What it runs so far does not count, because that ends.</summary>
+    public async Task<string?> FindObstacleAsync(string machineId, string version, CancellationToken cancel)
+    {
+        var others = (await ReadMachinesAsync(cancel)).Where(machine => machine.IsNative && machine.Id != machineId);
+        return ReleaseRule.FindObstacle(version, others.Select(machine => new RunningRelease(machine.PublicIp, machine.CoreutilVersion)));
+    }
+
+    private async Task<IEnumerable<MachineState>> ReadMachinesAsync(CancellationToken cancel)
+    {
+        var files = await keys.ListFilesAsync($"{paths.Root}/machines", cancel);
+        var objects = files.Select(file => (Id: file.Key.Split('/')[^2], File: file)).Where(one => one.File.Key == paths.MachineObject(one.Id));
+        return objects.Select(one => RegistryJson.ReadMachine(one.Id, one.File.Value ?? "")).OfType<MachineState>();
+    }
+}
