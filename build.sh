@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds, tests, packages and runs this project. `./build.sh` alone lists the verbs.
+# Builds, tests, packages and runs this project. `./build.sh` alone lists the everyday verbs.
 set -euo pipefail
 caller_directory=$PWD
 cd "$(dirname "$0")"
@@ -26,6 +26,7 @@ Clone the repository in a virtual machine with Debian 12 or 13, and run this com
 There, './build.sh package --client' also makes a fleetctl for macOS: see docs/reference/macos.md."
 fi
 
+. scripts/usage.sh
 . scripts/debian.sh
 . scripts/conda.sh
 . scripts/libraries.sh
@@ -40,125 +41,6 @@ fi
 . scripts/test-suites.sh
 . scripts/test-stages.sh
 . scripts/virtual-machines.sh
-
-usage() {
-  cat <<'TEXT'
-usage: ./build.sh VERB
-  build             compile everything, without the native binary
-  check             check the format, lint the scripts, build, and run the unit tests
-  test              check, and test each program on loopback; needs only the .NET SDK, and names what it has to skip
-  test-system       run the slowest unit tests, and test the native binary with systemd, Docker, browsers and the guides (needs root)
-  test PATTERN      run the tests of both commands whose NAMESPACE.CLASS.METHOD matches a regular expression, in any case
-  test-system PATTERN
-                    the same, but always with the native binary
-  stage NAME …      run these stages of CI alone: lint, build, unit and loopback of test;
-                    publish, unit-system, etcd, unitd, fleet, containers, sites, guides, releases and other of test-system
-  publish           make out/coreutil (one static binary) and its links in out/bin
-  publish --arch A  make out/A/coreutil for the architecture arm64 or x86-64
-  install DESTDIR   install the binary, links, units, man pages and completions below DESTDIR
-  package [--arch A]
-                    make a .tar.gz, a .deb, a container image and an SBOM in out/release
-  package --client  make fleetctl for macOS on arm64 and x86-64 in out/release
-  release --key FILE
-                    make all these packages from a clean commit, and sign their list of checksums with this key of ssh
-  audit [SBOM]      look up the libraries of this tree, or of a release, in the known advisories (needs the internet)
-  docs              make a searchable site from the manual and the manual pages in out/site
-  run [--once] [--etcd URL]
-                    run a node, three paas-monitors and nginx; --once checks each step and ends; --etcd uses an existing etcd
-  record            save this commit's flags, routes, JSON fields and data in tests/releases, so that later commits keep them (needs root)
-  clean             remove everything that was built
-
-Long tests:
-  test-long [STAGE …]
-      run all that CI leaves out, or these stages of it, and end with one table; --list shows the verbs of each stage (needs root)
-  faults [--rounds N] [--seed S]
-      kill, freeze, cut off and slow down real etcd members under load, and check the clients' histories (needs root)
-  simulate [--seeds N] [--from S]
-      run etcd clusters on simulated networks and disks, one for each seed (default: 10000 new seeds)
-  simulate --target fleet [--seeds N] [--from S]
-      run simulated fleets, and check that no unit runs twice or is lost, and no operation harms a service (default: 500 new seeds)
-  simulate --target user|user-nodes|replay [--seeds N] [--from S]
-      let a random user type every changing command, and check data, jobs, routes and exit codes: on simulated machines (default: 1000
-      new seeds), or as root on real nodes (default: 20)
-  simulate --target mistakes
-      plant mistakes in simulated fleets, also those that few seeds reveal, and check that the simulation detects each one
-  fuzz [--target etcd] [--operations N] [--seed S]
-      send random requests of both APIs, and compare the answers with upstream etcd (ORIGINALS names a directory with an etcd 2.3)
-  fuzz --target template [--seconds N] [--seed S]
-      render random templates, and check that confd always ends
-  fuzz --target snapshot [--seconds N] [--seed S]
-      damage a database of upstream etcd at random, and check that its restore ends with a store or a clear error
-  fuzz --target unitd [--seconds N] [--seed S]
-      give unitd random unit files and notifications, and check that it still answers
-  fuzz --target scenarios [--seed S]
-      run 40 random scenarios under unitd and under systemd, and compare them (needs root)
-  fuzz --target ingress [--seconds N] [--seed S]
-      send random requests through the ingress, nginx and Caddy, and check that each arrives once, alone and unchanged (needs micromamba)
-  soak [--rounds N]
-      kill etcd under load many times, and check that no acknowledged write is lost; let 10000 watchers return at once
-  soak --target memory [--limit cgroup|machine]
-      send the largest requests to full members in a cgroup of 512 MiB and on an imitated machine of 1 GB (needs root, TMPDIR on a disk)
-  soak --target growth [--rounds N]
-      deploy, upload, run, fire and follow logs 3000 times, and check that descriptors, threads, keys, disk and memory stay flat
-      (N is at least 200, because the lists of events and deployments must be full after the first half)
-  soak --target footprint
-      check that the binary and an idle node's private memory are less than 5% above tests/footprint.txt (needs root)
-  soak --target backups [--rounds N]
-      audit 20 backups of three busy databases, crash each machine at each step of a move and a restore, and fill the disks (needs root)
-  soak --target restarts [--rounds N]
-      restart or kill fleetd 200 times beside a busy Docker, and check that a healthy container is never withdrawn (needs root)
-  soak --target alerts
-      cause the alerts on three members and a worker, and compare a receiver with Prometheus (needs root, and takes 15 minutes)
-  soak --target visitors
-      break sites in each way beside their visitors, exhaust a node's memory, and release a Vite build ten times (needs root)
-  soak --target outages
-      cut the power 20 times and pull 10 cables under a site with PostgreSQL, and count its pauses and lost rows (needs root)
-  soak --target laptop
-      let 50 previews expire, and cut ssh at each step of an upgrade (needs root)
-  soak --target rented
-      follow the start pages behind ufw, an ssh alias and sudo on Debian's unstable branch, and move three members (needs root)
-  soak --target downgrade
-      go up from the last release, down and up again with backups at each stage, and then recover from them (needs root)
-  soak --target failover
-      deploy that database, reboot and replace its machines, move its address, and check the forecast of outages (needs root)
-  soak --target postgres
-      stall that database, fill its disks, update its recipe, and upgrade it to a new major version (needs root)
-  soak --target archive
-      take that database's bucket away, and recover it to a point in time and from the loss of all disks (needs root)
-  soak --target matrix [--cells PATTERN]
-      break the power, disk, links and daemons of a machine in each role of that site, and time the visits and the alerts (needs root)
-      (PATTERN is a regular expression for FAULT/ROLE, such as disk-hangs/address; all cells take two and a half hours)
-  soak --target calm [--minutes N]
-      run that site for 20 minutes beside 20 busy processes, and check that nothing restarts, moves or raises an alert (needs root)
-  soak --target power [--cells PATTERN] [--rounds N]
-      cut the power on ext4 and XFS after each changing command, and N times within it (needs root; PATTERN is as in deploy/xfs)
-  soak --target damage [--cells PATTERN]
-      flip, empty and delete each kind of file on one of three machines (needs root; PATTERN is as in roster.json/flip)
-  soak --target repetitions
-      run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
-  kubernetes
-      run kube-apiserver and kubectl on three members, and kill them in turn (needs root and micromamba)
-  vagrant
-      boot examples/vagrant with real Vagrant in containers, and follow its tutorials through an ssh agent (needs root)
-  upgrade VERSION|COMMIT
-      build that release, and upgrade a running cluster of three machines, a node and a unitd from it to this tree (needs root)
-  arm64
-      build for arm64, and test that binary under QEMU
-  client
-      check the packages for macOS, and compare the uploads of the same client on x86-64 and on arm64 under QEMU
-  signed-release
-      make a whole release with a new key, and verify and install it from a web server on loopback
-  vm [--arch A]
-      boot Debian 13's kernel with only cgroup v2 under QEMU, and test unitd and a node there, also for the other architecture
-  debian13
-      build the packages in a minimal Debian 13, and test that binary (needs root)
-  bench [--quick] [--target limits,etcd,cluster,watchers,keys,v3,etcdctl,confd,fleet,fleet-idle,fleetctl,deploy,units,…]
-      compare the speed with the upstream programs in ORIGINALS, and write docs/reference/performance.md;
-      --quick uses tiny sizes and writes only to out
-  bench --target page
-      write docs/reference/performance.md again from the samples in out/bench
-TEXT
-}
 
 # ---- needed programs -------------------------------------------------------------------------------------------------
 
@@ -363,7 +245,7 @@ soak() {
       COREUTIL_SOAK=1 run_long '*.Routes.OutageTests' '*.PlannedStopTests' '*.HostTroubleTests' ;;
     laptop)
       [ "$(id -u)" = 0 ] || fail "soak --target laptop needs root, because it boots hosts with systemd"
-      provide_release latest
+      provide_release
       publish_client "$host_runtime"
       provide_system_peers
       launcher=(with_peers)
@@ -374,7 +256,7 @@ soak() {
       launcher=(with_peers)
       case $target in
         rented) provide_unstable_root; COREUTIL_SOAK=1 run_long '*.Laptop.RentedServerTests' ;;
-        downgrade) provide_release latest unoptimized; COREUTIL_SOAK=1 run_long '*.Laptop.DowngradeTests' ;;
+        downgrade) provide_release unoptimized; COREUTIL_SOAK=1 run_long '*.Laptop.DowngradeTests' ;;
       esac ;;
     outages | failover | postgres | archive | matrix | calm | power | damage)
       [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
@@ -427,7 +309,7 @@ bench() {
     publish_if_stale
   fi
   if [[ "$*" != *--target* || "$*" =~ growth|node|footprint|images ]]; then
-    provide_release latest
+    provide_release
   fi
   if [[ "$*" != *--target* || "$*" = *client* ]]; then
     publish_client "$host_runtime"
@@ -470,24 +352,20 @@ simulate() {
     user-nodes)
       prefix=COREUTIL_USERS seeds=${seeds:-20}
       provide_restic ;;
-    replay)
-      prefix=COREUTIL_REPLAY seeds=${seeds:-20}
-      provide_release latest
-      provide_restic ;;
     mistakes)
       prefix=COREUTIL_FLEETS seeds=1 from=1
       export COREUTIL_FLEETS_RARE=1
       tests=(-method '*_detects_a_planted_mistake' -method '*_detects_a_rare_mistake' -method '*.FleetSimulationTests.A_planted_*'
         -method '*.FleetSimulationTests.A_rare_*') ;;
-    *) fail "simulate has no target '$target'; targets: raft fleet user user-nodes replay mistakes" ;;
+    *) fail "simulate has no target '$target'; targets: raft fleet user user-nodes mistakes" ;;
   esac
   [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"
   [ "$target" = mistakes ] || say "to repeat this run: ./build.sh simulate --target $target --seeds $seeds --from $from"
   export "${prefix}_SEEDS=$seeds" "${prefix}_FROM=$from" "${prefix}_CORES=$(nproc)"
-  case $target in
-    user-nodes) run_long '*.RandomUserOnNodesTests'; return ;;
-    replay) run_long '*.Users.ReplayTests'; return ;;
-  esac
+  if [ "$target" = user-nodes ]; then
+    run_long '*.RandomUserOnNodesTests'
+    return
+  fi
   need_sdk
   dotnet build tests/Coreutil.Tests -c $configuration -nodeReuse:false -v quiet
   run_tests Coreutil.Tests "${tests[@]}" -showliveoutput
@@ -529,12 +407,12 @@ case $verb in
   soak) soak "$@" ;;
   kubernetes) kubernetes ;;
   vagrant) test_vagrant ;;
-  upgrade) upgrade "$@" ;;
   arm64) arm64 "$@" ;;
   client) test_clients "$@" ;;
   vm) vm "$@" ;;
   debian13) debian13 "$@" ;;
   bench) bench "$@" ;;
-  '' | help | -h | --help) usage ;;
-  *) usage >&2; fail "unknown verb '$verb'" ;;
+  '') print_everyday_verbs ;;
+  help | -h | --help) print_all_verbs ;;
+  *) print_everyday_verbs >&2; fail "unknown verb '$verb'" ;;
 esac

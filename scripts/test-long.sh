@@ -3,7 +3,6 @@
 
 # Prints a line for each stage, with its name and its verbs. Each stage must take less than 45 minutes on two cores.
 list_long_stages() {
-  local release
   cat <<'STAGES'
 vm             vm
 arm64          arm64
@@ -14,7 +13,6 @@ seeds-first    simulate --seeds 2000 --from 1; simulate --target fleet --seeds 2
 seeds-etcd     simulate; fuzz; faults --seed SEED
 seeds-fleet    simulate --target fleet --seeds 100
 seeds-user     simulate --target user --seeds 200; simulate --target user-nodes --seeds 4
-replay         simulate --target replay
 seeds-input    fuzz --target template; fuzz --target snapshot; fuzz --target unitd; fuzz --target ingress
 seeds-systemd  fuzz --target scenarios --seed 1:120
 mistakes       simulate --target mistakes
@@ -46,9 +44,6 @@ client         client
 release        signed-release
 debian13       debian13
 STAGES
-  for release in $(list_releases); do
-    printf '%-14s upgrade %s\n' "upgrade-$release" "$release"
-  done
 }
 
 # test_long [--list | STAGE …]: a failure ends no other stage, so one run shows all that stands in the way of a release.

@@ -41,13 +41,12 @@ run_loopback_tests() { phase "end-to-end tests" on_managed_build run_tests "$fun
 
 run_system_unit_tests() { phase "other unit tests" with_early_tiering run_tests "$unit_tests" "${only_system[@]}"; }
 
-# Runs the tests that repeat a path of another test, such as on a second store. SiteTests also meets the last release whose ingress
-# knows no passwords.
+# Runs the tests that repeat a path of another test, such as on a second store.
 run_repetitions() {
   [ "$(id -u)" = 0 ] || fail "soak --target repetitions needs root, because it boots hosts with systemd"
   begin_phases
   build
-  prepare_system_tests 0.4.0
+  prepare_system_tests false
   COREUTIL_REPETITIONS=1 run_tests "$functional_tests" -trait Suite=Repetitions
   long_summary
 }
@@ -55,7 +54,7 @@ run_repetitions() {
 # run_matching_tests quick|system PATTERN: "quick" leaves out the preparation of the system tests if no match needs it.
 run_matching_tests() {
   [ $# = 2 ] || fail "give one pattern; join several with |"
-  local unit functional quick release=''
+  local unit functional quick needs_release=false
   begin_phases
   build
   unit=$(matching_tests "$unit_tests" "$2")
@@ -68,9 +67,9 @@ run_matching_tests() {
     run_named_tests "$unit_tests" "$unit"
     on_managed_build run_named_tests "$functional_tests" "$functional"
   else
-    [[ ! $functional =~ \.(Upgrades|RemoteSetupTests|Routes\.SiteTests)\. ]] || release=latest
+    [[ ! $functional =~ \.(Upgrades|RemoteSetupTests)\. ]] || needs_release=true
     [[ $functional != *.Laptop.* ]] || publish_client "${host_runtime:?}"
-    prepare_system_tests "$release"
+    prepare_system_tests "$needs_release"
     run_named_tests "$unit_tests" "$unit"
     run_named_tests "$functional_tests" "$functional"
   fi
@@ -107,7 +106,7 @@ prepare_system_suite() {
   # The client is compiled while the peers are downloaded.
   phase "client (background)" publish_client "${host_runtime:?}" &
   local client=$!
-  prepare_system_tests latest
+  prepare_system_tests true
   wait "$client"
 }
 
@@ -147,7 +146,7 @@ on_managed_build() {
   COREUTIL_PUBLISHED=$out/managed "$@"
 }
 
-# prepare_system_tests RELEASE: provides the native binary, the peers, and the release that the upgrades start from, unless that is empty.
+# prepare_system_tests NEEDS_RELEASE: provides the native binary and the peers, and with "true" the release that the upgrades start from.
 prepare_system_tests() {
   local peers
   need_toolchain
@@ -155,8 +154,8 @@ prepare_system_tests() {
   phase "peers and hosts (background)" provide_system_peers &
   peers=$!
   phase "publish (background)" publish_if_stale &
-  if [ -n "$1" ]; then
-    phase "earlier release" provide_release "$1" unoptimized
+  if $1; then
+    phase "earlier release" provide_release unoptimized
   fi
   wait $!
   wait "$peers"

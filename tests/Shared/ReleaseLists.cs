@@ -1,25 +1,20 @@
 namespace Coreutil.Tests.Shared;
 
-/// <summary>The lists of what each release offered to its users (tests/releases/README.md).</summary>
+/// <summary>The lists of what the last release offered to its users (tests/releases/README.md).</summary>
 internal static class ReleaseLists
 {
-    /// <summary>Fails if an entry of a release is missing. It writes today's list to out/interface, for <c>./build.sh record</c>.</summary>
+    /// <summary>Fails if an entry of that release is missing. It writes today's list to out/interface, for <c>./build.sh record</c>.</summary>
     public static void AssertNothingIsLost(string root, string file, IEnumerable<string> entries)
     {
         var today = new SortedSet<string>(entries, StringComparer.Ordinal);
         string output = Directory.CreateDirectory(Path.Combine(root, "out", "interface")).FullName;
         File.WriteAllLines(Path.Combine(output, file), today);
 
-        string[] releases = Directory.GetDirectories(Path.Combine(root, "tests", "releases"));
-        Assert.NotEmpty(releases);
-        var lost = new List<string>();
-        foreach (string release in releases)
-        {
-            string[] promised = [.. File.ReadLines(Path.Combine(release, file)).Where(line => !line.StartsWith('#'))];
-            Assert.NotEmpty(promised);
-            lost.AddRange(promised.Where(entry => !today.Contains(entry)).Select(entry => $"{Path.GetFileName(release)}: {entry}"));
-        }
+        string list = Assert.Single(Directory.GetFiles(Path.Combine(root, "tests", "releases"), file, SearchOption.AllDirectories));
+        string[] promised = [.. File.ReadLines(list).Where(line => !line.StartsWith('#'))];
+        string[] lost = [.. promised.Except(today)];
 
-        Assert.True(lost.Count == 0, $"a release had these entries, and today's program does not:\n{string.Join('\n', lost)}");
+        Assert.NotEmpty(promised);
+        Assert.True(lost.Length == 0, $"{list} has these entries, and today's program does not:\n{string.Join('\n', lost)}");
     }
 }

@@ -87,12 +87,17 @@ public sealed class RemoteSetupTests
             echo ann:open | fleetctl secret set team; fleetctl deploy --wait 0s *.service
             """);
 
+        const string Runs = "ls /run/fleet/units | grep -E '^(web@[0-9]|staff).*service$' | xargs -r systemctl show -P InvocationID";
+        string[] runs = await Task.WhenAll(hosts[..3].Select(host => host.ShellAsync(Runs)));
+
         using var visitor = new PageVisitor(["n1", "n2", "n3"], "a.test", await ConnectThroughAsync(laptop));
         const string Upgrade = $"{Setup} root@n1,n2,n3 --worker n4";
         await visitor.RunBesideAsync(IsLongRun ? RepeatThroughCutsAsync(laptop, Upgrade) : TypeAsync(laptop, Upgrade));
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{visitor}");
         Assert.Empty(visitor.Failures);
+        Assert.Equal(3, Regex.Count(string.Concat(runs), "[0-9a-f]{32}"));
+        Assert.Equal(runs, await Task.WhenAll(hosts[..3].Select(host => host.ShellAsync(Runs))));
         string version = File.ReadLines($"{Published.Root}/VERSION").First();
         await hosts[0].ShellAsync("ls /var/backups/coreutil/*/backup.json && coreutil setup list | grep 'n4.*worker.*up'");
         await Task.WhenAll(hosts.Select(host => host.ShellAsync($"""

@@ -1,5 +1,4 @@
 using Coreutil.FunctionalTests.Fleet;
-using Coreutil.FunctionalTests.Upgrades;
 
 namespace Coreutil.FunctionalTests.Routes;
 
@@ -17,9 +16,8 @@ public sealed class SiteTests : IAsyncDisposable
 
     [Fact]
     [Repetitions]
-    public async Task Real_clients_get_each_setting_and_an_earlier_release_opens_no_route()
+    public async Task Real_clients_get_each_setting()
     {
-        string earlier = EarlierRelease.FindBinary();
         string modules = await NpmPackages.InstallAsync("socket.io@4.8.4", "socket.io-client@4.8.4");
         _chat = $"/usr/bin/env NODE_PATH={modules} /usr/bin/node {Published.Root}/tests/Coreutil.FunctionalTests/Routes/Programs/chat.js";
         await _site.StartAsync(StoreKind.BuiltIn, TimeSpan.FromDays(90));
@@ -34,8 +32,6 @@ public sealed class SiteTests : IAsyncDisposable
         await _site.UntilAsync($"{_site.Curl(1)} {Status} -u ann:open https://good.test | grep 503");
         await _site.RunAsync("echo bob:new | fleetctl secret set users");
         Assert.Equal(process, await _site.UntilAsync($"{_site.Curl(1)} -u bob:new https://good.test/process"));
-
-        await AnEarlierIngressOpensNothingAsync(earlier);
     }
 
     private async Task DeployAsync()
@@ -91,21 +87,5 @@ public sealed class SiteTests : IAsyncDisposable
         await browser.UntilAsync("#state", "websocket");
         Assert.Equal($"https://good.test:{_site.Ports[1].Https}/room?a=1", await browser.EvaluateAsync("location.href"));
         Assert.Equal("br", await browser.EvaluateAsync("fetch('/').then(page => page.headers.get('content-encoding'))"));
-    }
-
-    /// <summary>The earlier proxy inherits the table, and then gets one from its fleetd, which also keeps the certificates.</summary>
-    private async Task AnEarlierIngressOpensNothingAsync(string binary)
-    {
-        var machine = _site.Machines[0];
-        string proxy = (await _site.RunAsync("pgrep -f \"control $PWD/m0/proxy/ingress\"")).Trim();
-        string visit = $"{_site.Curl(0)} {Status} https://good.test || true";
-        var statuses = _site.RunAsync($"while [ -e /proc/{proxy} ]; do {visit}; sleep 0.05; done; {visit}");
-
-        await machine.EndAsync("TERM");
-        machine.Program = [binary, "fleetd"];
-        await _site.StartMachineAsync(0);
-
-        Assert.Matches("^(401|503|404|000)+40[14]$", await statuses);
-        await _site.RunAsync($"{_site.Curl(1)} --cacert own.pem https://tenant.good.test");
     }
 }

@@ -75,18 +75,28 @@ public sealed class StageTests : IDisposable
         Assert.StartsWith("usage: ", (await _repository.BuildAsync(verb, "--help")).Of(verb), StringComparison.Ordinal);
 
     [Fact]
+    public async Task Only_the_help_lists_the_rare_verbs()
+    {
+        string everyday = (await _repository.BuildAsync()).Of("build.sh");
+        string all = (await _repository.BuildAsync("help")).Of("help");
+
+        Assert.StartsWith(everyday, all, StringComparison.Ordinal);
+        Assert.Matches(@"(?s)\n  test .*\n  help ", everyday);
+        Assert.DoesNotContain("soak", everyday, StringComparison.Ordinal);
+        Assert.Contains("\n  soak ", all, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_group_runs_each_of_its_stages_once_and_a_typo_runs_nothing()
     {
-        _repository.Write("tests/releases/0.9.0/commit", "");
-        _repository.Write("tests/releases/0.10.0/commit", "");
-        _repository.Write("fakes", "upgrade() { echo $1 >>calls; echo 1 passed, 0 failed, 0 skipped; }\n");
+        _repository.Write("fakes", "soak() { echo $4 >>calls; echo 1 passed, 0 failed, 0 skipped; }\n");
 
-        var refused = await _repository.BuildAsync("test-long", "upgrade", "upgrad");
-        (await _repository.BuildAsync("test-long", "upgrade", "upgrade-0.9.0")).Of("test-long");
+        var refused = await _repository.BuildAsync("test-long", "memory", "memor");
+        (await _repository.BuildAsync("test-long", "memory", "memory-cgroup")).Of("test-long");
 
         Assert.Equal(1, refused.ExitCode);
-        Assert.Contains("no stage 'upgrad'", refused.Error, StringComparison.Ordinal);
-        Assert.Equal(["0.9.0", "0.10.0"], _repository.Calls);
+        Assert.Contains("no stage 'memor'", refused.Error, StringComparison.Ordinal);
+        Assert.Equal(["cgroup", "machine"], _repository.Calls);
     }
 
     [Fact]

@@ -65,7 +65,7 @@ public sealed class TestVerbTests : IDisposable
         _repository.Write("tests/releases/0.10.0/commit", "newer\n");
         _repository.Write("bin/git", "#!/bin/sh\nexit 1\n");
 
-        Assert.Contains("no release or commit 'newer'", (await _repository.BuildAsync("test-system")).Error, StringComparison.Ordinal);
+        Assert.Contains("lacks the commit 'newer'", (await _repository.BuildAsync("test-system")).Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -154,11 +154,16 @@ public sealed class TestVerbTests : IDisposable
         _repository.Write("bin/dotnet", $"#!/bin/sh\n{writeLists}\n");
         _repository.Write("scripts/record-data.sh", "#!/bin/sh\necho today >\"$2\"\n");
         _repository.Write("bin/git", "#!/bin/sh\necho today\n");
+        _repository.Write("tests/releases/1.1.0/answers.txt", "earlier\n");
+        _repository.Write("tests/releases/1.1.0/data.tar.gz", "data\n");
         _repository.Plan(Functional, $"Releases.AnswerTests.Nothing_is_lost {result}");
 
         var outcome = await _repository.BuildAsync("record");
 
         Assert.Equal((exitCode, recorded), (outcome.ExitCode, _repository.ReadAll("tests/releases/1.2.3")));
+        string earlier = _repository.ReadAll("tests/releases/1.1.0");
+        Assert.Contains("data", earlier, StringComparison.Ordinal);
+        Assert.Equal(exitCode != 0, earlier.Contains("earlier", StringComparison.Ordinal));
     }
 
     [Fact]

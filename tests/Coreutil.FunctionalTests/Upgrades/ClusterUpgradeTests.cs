@@ -3,7 +3,7 @@ using Coreutil.FunctionalTests.Units;
 
 namespace Coreutil.FunctionalTests.Upgrades;
 
-/// <summary>Three machines with systemd go from an earlier release to this tree, by the steps of docs/guides/upgrade.md.</summary>
+/// <summary>Three machines with systemd go from the last release to this tree, by the steps of docs/guides/upgrade.md.</summary>
 public sealed class ClusterUpgradeTests
 {
     private const string Units = "coreutil fleetctl list-units --no-legend --full";
@@ -29,27 +29,22 @@ public sealed class ClusterUpgradeTests
     {
         await using var network = await EarlierRelease.StartNetworkAsync();
         var hosts = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => EarlierRelease.BootAsync(network, number)));
-        bool hasSetup = (await hosts[0].RunAsync("coreutil setup --help")).ExitCode == 0;
-        await (hasSetup ? SetUpAsync(hosts) : ConfigureByHandAsync(network, hosts));
+        await hosts[0].ShellAsync("coreutil setup");
+        await SetupTests.JoinAsync(hosts[0], hosts[1..]);
         string units = await StartUnitsAsync(hosts[0]);
         string[] runs = await OnEachAsync(hosts, Runs);
         await Task.WhenAll(hosts.Select(host => host.StartInsideAsync(Writer)));
         await UntilWritesSucceedAsync(hosts);
 
-        await (hasSetup ? UpgradeOneAtATimeAsync(hosts) : UpgradeTogetherAsync(hosts));
+        await UpgradeOneAtATimeAsync(hosts);
 
         await UntilWritesSucceedAsync(hosts);
-        await UntilAnnouncedAsync(hosts[0], hosts.Length);
         await hosts[0].UntilAsync("coreutil etcdctl --strict cluster-health");
         await OnEachAsync(hosts, EarlierRelease.RunsInstalled("$(systemctl show -p MainPID --value etcd)"));
         await OnEachAsync(hosts, EarlierRelease.RunsInstalled("$(systemctl show -p MainPID --value fleet)"));
         await CheckWritesAsync(hosts);
-        if (hasSetup)
-        {
-            await hosts[0].UntilAsync(EnableV3);
-            await OnEachAsync(hosts, "systemctl restart fleet");
-            await Task.WhenAll(hosts.Select(host => host.UntilAsync("coreutil fleetctl list-machines")));
-        }
+        await OnEachAsync(hosts, "systemctl restart fleet");
+        await Task.WhenAll(hosts.Select(host => host.UntilAsync("coreutil fleetctl list-machines")));
 
         // A new unit that runs everywhere shows that the engine and every agent have done their work since the upgrade.
         await hosts[1].ShellAsync("cp /dev/stdin /root/new.service <<<$'[Service]\\nExecStart=/bin/sleep 10000\\n[X-Fleet]\\nGlobal=true'");
@@ -57,11 +52,8 @@ public sealed class ClusterUpgradeTests
         await Task.WhenAll(hosts.Select(host => host.UntilAsync("systemctl is-active new.service")));
         Assert.Equal(units, await hosts[2].ShellAsync($"{Units} | grep -v new.service"));
         Assert.Equal(runs, await OnEachAsync(hosts, Runs));
-        if (hasSetup)
-        {
-            await EveryMachineOpensASecretAsync(hosts);
-            await RemovalRevokesAsync(hosts[0], hosts[2]);
-        }
+        await EveryMachineOpensASecretAsync(hosts);
+        await RemovalRevokesAsync(hosts[0], hosts[2]);
     }
 
     private static async Task RemovalRevokesAsync(NspawnHost member, NspawnHost leaving)
@@ -75,7 +67,6 @@ public sealed class ClusterUpgradeTests
         Assert.Equal("0\n", await leaving.ShellAsync(OpenPorts));
     }
 
-    /// <summary>The earlier release has passed on no key for secrets at its joins.</summary>
     private static async Task EveryMachineOpensASecretAsync(NspawnHost[] hosts)
     {
         await hosts[2].ShellAsync("""
@@ -89,29 +80,6 @@ public sealed class ClusterUpgradeTests
 
     private static Task<string[]> OnEachAsync(NspawnHost[] hosts, string command) =>
         Task.WhenAll(hosts.Select(host => host.ShellAsync(command)));
-
-    private static async Task SetUpAsync(NspawnHost[] hosts)
-    {
-        await hosts[0].ShellAsync("coreutil setup");
-        await SetupTests.JoinAsync(hosts[0], hosts[1..]);
-    }
-
-    private static async Task ConfigureByHandAsync(HostNetwork network, NspawnHost[] hosts)
-    {
-        string cluster = string.Join(',', hosts.Select((_, at) => $"n{at + 1}=http://{network.AddressOf(at + 1)}:2380"));
-        await Task.WhenAll(hosts.Select((host, at) => host.ShellAsync($"""
-            address={network.AddressOf(at + 1)}
-            cat >/etc/default/etcd <<SETTINGS
-            ETCD_NAME=$HOSTNAME
-            ETCD_INITIAL_CLUSTER={cluster}
-            ETCD_LISTEN_PEER_URLS=http://$address:2380
-            ETCD_INITIAL_ADVERTISE_PEER_URLS=http://$address:2380
-            ETCD_LISTEN_CLIENT_URLS=http://$address:2379,http://127.0.0.1:2379
-            ETCD_ADVERTISE_CLIENT_URLS=http://$address:2379
-            SETTINGS
-            systemctl start etcd fleet
-            """)));
-    }
 
     /// <summary>Starts a global service, and on each machine a service and a command that has ended. Returns the list of units.</summary>
     private static async Task<string> StartUnitsAsync(NspawnHost host)
@@ -129,43 +97,16 @@ public sealed class ClusterUpgradeTests
 
     private static async Task UpgradeOneAtATimeAsync(NspawnHost[] hosts)
     {
-        // The v3 API came with 0.3.0, which this help tells from 0.2.0 (docs/reference/compatibility.md).
-        bool hadV3 = (await hosts[0].ShellAsync("coreutil setup --help")).Contains("backup", StringComparison.Ordinal);
-        foreach (var (at, host) in hosts.Index())
+        foreach (var host in hosts)
         {
             await host.UntilAsync("coreutil etcdctl --strict cluster-health");
             await host.ShellAsync($"{EarlierRelease.Upgrade} && systemctl stop etcd");
             await UntilWritesSucceedAsync([.. hosts.Where(other => other != host)]);
             await host.ShellAsync("coreutil setup");
             await UntilWritesSucceedAsync(hosts);
-            await UntilAnnouncedAsync(host, at + 1);
-            if (at == 0 && hadV3)
-            {
-                await host.UntilAsync(EnableV3);
-            }
-            else if (at == 0)
-            {
-                Assert.Contains("has no v3 API", (await host.RunAsync(EnableV3)).Error, StringComparison.Ordinal);
-            }
+            await host.UntilAsync(EnableV3);
         }
     }
-
-    /// <summary>The first member is ahead of the others for a moment. It must say why it waits, and must not harm them.</summary>
-    private static async Task UpgradeTogetherAsync(NspawnHost[] hosts)
-    {
-        const string Restart = "systemctl restart --no-block etcd";
-        await OnEachAsync(hosts, $"echo ETCD_PROTECTED_KEYS= >>/etc/default/etcd && {EarlierRelease.Upgrade}");
-        await hosts[0].ShellAsync(Restart);
-        await hosts[0].UntilAsync("journalctl -u etcd | grep 'it runs release d8eabb7'");
-        await UntilWritesSucceedAsync(hosts[1..]);
-        await OnEachAsync(hosts[1..], Restart);
-        await UntilAnnouncedAsync(hosts[0], hosts.Length);
-        await OnEachAsync(hosts, "systemctl restart fleet");
-    }
-
-    /// <summary>An earlier release that announces its formats counts from the start.</summary>
-    private static Task<string> UntilAnnouncedAsync(NspawnHost host, int members) =>
-        host.UntilAsync($"[ $(curl -s 127.0.0.1:2379/v2/stats/formats | grep -o '\"announced\":true' | wc -l) -ge {members} ]");
 
     private static Task UntilWritesSucceedAsync(NspawnHost[] hosts) => Task.WhenAll(hosts.Select(async host =>
     {

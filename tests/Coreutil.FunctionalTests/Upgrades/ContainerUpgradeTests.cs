@@ -13,8 +13,6 @@ public sealed class ContainerUpgradeTests
         Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
         await using var network = await EarlierRelease.StartNetworkAsync();
         var host = await EarlierRelease.BootAsync(network, 1, "/bin/busybox:/image/busybox");
-        var release = Version.Parse((await host.ShellAsync("coreutil --version")).Split(' ', '\n')[1]);
-        Assert.SkipWhen(release < new Version(0, 4), "this release has no container files; ./build.sh upgrade 0.4.0 runs this test");
         await host.ShellAsync($"""
             set -e; systemctl start docker; coreutil setup
             tar -C /image -c . | docker import - web

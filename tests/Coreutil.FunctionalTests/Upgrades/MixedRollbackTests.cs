@@ -1,6 +1,6 @@
 namespace Coreutil.FunctionalTests.Upgrades;
 
-/// <summary>fleetctl plans a rollback up to 0.4.0, and fleetd does so later. Each must work with the other release.</summary>
+/// <summary>fleetctl and fleetd each work with the other one of the last release.</summary>
 public sealed class MixedRollbackTests
 {
     private const string Earlier = "/root/earlier/usr/bin/coreutil";
@@ -13,8 +13,6 @@ public sealed class MixedRollbackTests
         string fleetctl = $"{client} fleetctl --endpoint unix:///root/node/fleet.sock";
         await using var network = await EarlierRelease.StartNetworkAsync();
         var host = await EarlierRelease.BootAsync(network, 1);
-        bool hasApplications = (await host.RunAsync("fleetctl deploy --help 2>&1 | grep -e --prune")).ExitCode == 0;
-        Assert.SkipUnless(hasApplications, "./build.sh upgrade 0.4.0 runs this test");
         await host.ShellAsync(EarlierRelease.Upgrade);
         await host.StartInsideAsync($"{server} node --data-dir /root/node >/root/node.log 2>&1 & echo $! >/root/node.pid");
         await host.ShellAsync("""

@@ -1,52 +1,32 @@
-using System.Net;
-using Coreutil.FunctionalTests.Routes;
-using Coreutil.FunctionalTests.Units;
+using Coreutil.FunctionalTests.Backups;
 
 namespace Coreutil.FunctionalTests.Upgrades;
 
-/// <summary>A machine with an ingress goes from an earlier release to this tree, while clients keep their connections open.</summary>
-public sealed class IngressUpgradeTests
+/// <summary>A machine of the last release reads what this tree stores (docs/reference/compatibility.md, "Releases in one cluster").</summary>
+public sealed class MixedSiteTests
 {
-    private const string Proxy = "pgrep -f '^coreutil proxy'";
-    private const string Instance = "systemctl show -p MainPID,InvocationID shop-web@1";
+    private const string Visit = "curl -s -o /dev/null -w '%{http_code}' -H Host:a.test 127.0.0.1/hostname";
 
-    // The proxy of 0.4.0 can give one visitor's request to another, so it may not finish its connections (docs/guides/upgrade.md).
     [Fact]
-    public async Task The_new_proxy_takes_all_requests_and_no_client_keeps_a_proxy_of_0_4_0_alive()
+    public async Task The_last_release_runs_and_protects_a_site_that_this_one_has_deployed()
     {
-        await using var network = await EarlierRelease.StartNetworkAsync(NspawnHost.WebRoot);
-        var host = await EarlierRelease.BootAsync(network, 1, WebProgram.Bind);
-        bool isAffected = (await host.ShellAsync("coreutil --version")).StartsWith("coreutil 0.4.0\n", StringComparison.Ordinal);
-        Assert.SkipUnless(isAffected, "./build.sh upgrade 0.4.0 runs this test");
-        await host.ShellAsync("coreutil setup --ingress --ingress-log");
-        await using var site = await ProgramSite.OpenAsync(network);
-        await site.StartAsync(WebProgram.Node, instances: 1);
-        string earlier = (await host.ShellAsync(Proxy)).Trim();
-        string instance = await host.ShellAsync(Instance);
+        Assert.SkipUnless(File.Exists("/bin/busybox"), "busybox is missing: install busybox-static");
+        await using var network = await EarlierRelease.StartNetworkAsync();
+        var hosts = await Task.WhenAll(
+            Enumerable.Range(1, 2).Select(number => EarlierRelease.BootAsync(network, number, "/bin/busybox:/image/busybox")));
+        var (earlier, later) = (hosts[0], hosts[1]);
+        await earlier.ShellAsync("coreutil setup --ingress --metadata role=web");
+        await later.ShellAsync($"{EarlierRelease.Upgrade} && {(await SetupTests.InviteAsync(earlier, 1))[0]}");
 
-        // Each client has an endless response, and a connection on which it can send more requests.
-        using var http1 = site.CreateClient(HttpVersion.Version11);
-        using var http2 = site.CreateClient(HttpVersion.Version20);
-        await using var events1 = await http1.GetStreamAsync("/events");
-        await using var events2 = await http2.GetStreamAsync("/events");
-        Assert.Equal([earlier, earlier], await FindServingProxiesAsync(host, "/before", http1, http2));
+        await later.TypeAsync("""
+            echo ann:open | coreutil fleetctl secret set team
+            printf '%s\n' [Service] 'ExecStart=/image/busybox httpd -f -p ${PORT} -h /etc' [X-Fleet] Port=auto Check=/hostname \
+              Route=http://a.test RoutePassword=team MachineMetadata=role=web >web.service
+            coreutil fleetctl deploy --wait 0s web.service
+            """);
 
-        await host.ShellAsync($"{EarlierRelease.Upgrade} && coreutil setup");
-        string[] serving = await FindServingProxiesAsync(host, "/after", http1, http2);
-
-        Assert.DoesNotContain(earlier, serving);
-        await host.UntilAsync($"test ! -e /proc/{earlier}");
-        await host.ShellAsync(EarlierRelease.RunsInstalled($"$({Proxy})"));
-        Assert.Equal(instance, await host.ShellAsync(Instance));
-    }
-
-    /// <summary>Sends one request with each client, and returns the IDs of the processes that have logged them.</summary>
-    private static async Task<string[]> FindServingProxiesAsync(NspawnHost host, string path, params HttpClient[] clients)
-    {
-        string[] answers = await Task.WhenAll(clients.Select(client => client.GetStringAsync(path)));
-        Assert.All(answers, answer => Assert.Equal("ok", answer));
-        string find = $"journalctl -q -u 'fleet-ingress-*' --grep {path} -o cat --output-fields _PID";
-        string found = await host.UntilAsync($"test $({find} | wc -l) -ge {clients.Length} && {find}");
-        return found.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        await earlier.UntilAsync($"test $({Visit} -u ann:open) = 200");
+        Assert.Equal("401", await earlier.ShellAsync(Visit));
+        Assert.Equal(await later.ShellAsync("coreutil fleetctl cat web"), await earlier.ShellAsync("coreutil fleetctl cat web"));
     }
 }

@@ -52,6 +52,7 @@ public sealed class SupervisorUpgradeTests
     public async Task A_node_that_leaves_its_units_running_finds_them_again()
     {
         const string Node = "coreutil node --data-dir /root/node --leave-running >>/root/node.log 2>&1 & echo $! >/root/node.pid";
+        const string UnitdOfNode = "pgrep -nf '^[^ ]*coreutil unitd .*/root/node/unitd'";
         const string Fleetctl = "coreutil fleetctl --endpoint unix:///root/node/fleet.sock";
         await using var network = await EarlierRelease.StartNetworkAsync();
         var host = await EarlierRelease.BootAsync(network, 1);
@@ -59,22 +60,21 @@ public sealed class SupervisorUpgradeTests
         await host.ShellAsync("printf '[Service]\\nExecStart=/bin/sleep 1000%%i\\n' >/root/one@.service");
         await host.UntilAsync($"{Fleetctl} start /root/one@1 && coreutil etcdctl set /key kept");
         string before = await host.UntilAsync("pgrep -xf '/bin/sleep 10001'");
+        string unitd = await host.ShellAsync(UnitdOfNode);
 
         await host.ShellAsync($"{EarlierRelease.Upgrade} && kill $(cat /root/node.pid)");
         await host.UntilAsync("! kill -0 $(cat /root/node.pid)");
         await host.StartInsideAsync(Node);
         await host.UntilAsync($"{Fleetctl} start /root/one@2 && pgrep -xf '/bin/sleep 10002'");
-        await host.ShellAsync($"{Unitctl} --state-dir /root/node/unitd daemon-reexec");
-        await host.UntilAsync($"{Fleetctl} start /root/one@3 && pgrep -xf '/bin/sleep 10003'");
 
         Assert.Equal(before, await host.ShellAsync("pgrep -xf '/bin/sleep 10001'"));
+        Assert.NotEqual(unitd, await host.ShellAsync(UnitdOfNode));
         Assert.Equal("kept\n", await host.ShellAsync("coreutil etcdctl get /key"));
     }
 
     /// <summary>Starts a unit of each kind. One enabled unit is stopped by hand, and must stay so.</summary>
     private static async Task StartUnitdAsync(NspawnHost host)
     {
-        // Release 0.1.0 confirms no notification. Without --no-block, systemd-notify would wait for that as long as the watchdog does.
         await host.ShellAsync("""
             mkdir /root/units && cd /root/units
             notify='systemd-notify --no-block'

@@ -37,11 +37,6 @@ internal sealed partial class NodeCluster : IUserCluster, IAsyncDisposable
 
     public string Folder => _directory.Path;
 
-    public string Binary { get; init; } = Published.Binary;
-
-    /// <summary>The IDs that the nodes get, because the scheduler breaks ties by them. Null: random ones.</summary>
-    public IReadOnlyList<string>? GivenIds { get; init; }
-
     public string Store { get => field ?? $"{Folder}/vault"; init; }
 
     public string Programs => _starts.Programs;
@@ -57,15 +52,10 @@ internal sealed partial class NodeCluster : IUserCluster, IAsyncDisposable
     {
         string[] hold = ["--net", "sh", "-ec", "ip link set lo up; touch \"$0\"; exec cat", _directory["network"]];
         _network = await Daemon.StartAsync("unshare", hold, () => Task.FromResult(File.Exists(_directory["network"])));
-        foreach (var (number, id) in (GivenIds ?? []).Index())
-        {
-            await File.WriteAllTextAsync($"{Directory.CreateDirectory(DataOf(number)).FullName}/machine-id", $"{id}\n");
-        }
-
         await StartNodeAsync(0, join: []);
         for (int number = 1; number < 3; number++)
         {
-            string[] invite = [InNetwork, Binary, "node", "invite", "--data-dir", DataOf(0)];
+            string[] invite = [InNetwork, Published.Binary, "node", "invite", "--data-dir", DataOf(0)];
             var invited = await Published.RunAsync("nsenter", hasWorkers ? [.. invite, "--worker"] : invite);
             string[] words = invited.Of("invite").TrimEnd().Split(' ');
             await StartNodeAsync(number, [.. words[^2..], "--wait", "2m", "--token", words[0].Split('=', 2)[1]]);
@@ -77,7 +67,7 @@ internal sealed partial class NodeCluster : IUserCluster, IAsyncDisposable
     public async Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout)
     {
         string[] limit = ["timeout", "--foreground", "--preserve-status", "--signal=INT", $"{timeout.TotalSeconds}"];
-        string[] command = [Binary, "fleetctl", "--endpoint", $"unix://{DataOf(0)}/fleet.sock", .. line.Split(' ')];
+        string[] command = [Published.Binary, "fleetctl", "--endpoint", $"unix://{DataOf(0)}/fleet.sock", .. line.Split(' ')];
         var outcome = await Published.RunAsync("nsenter", [InNetwork, .. limit, .. command], timeout + _startTimeout, directory: Folder);
         return (outcome.ExitCode, outcome.Output + outcome.Error);
     }
@@ -142,7 +132,7 @@ internal sealed partial class NodeCluster : IUserCluster, IAsyncDisposable
         string[] machine = ["unshare", "--pid", "--mount-proc", "--kill-child", "bash", "-ec", Boot, _directory[$"n{number}"]];
         string[] place = ["--data-dir", DataOf(number), "--name", $"n{number}", "--address", "127.0.0.1", "--port", $"30{number}0"];
         string[] role = number == 0 ? ["--ingress", "--metadata", "disk=ssd"] : join;
-        string[] command = [InNetwork, .. machine, Binary, "node", .. place, .. role];
+        string[] command = [InNetwork, .. machine, Published.Binary, "node", .. place, .. role];
         var node = _nodes[number] = await Daemon.StartAsync("nsenter", command, () => Task.FromResult(true));
         _boots.Add(node);
         await node.UntilAsync(async () => (await AskAsync(number, "machines")).ExitCode == 0, _startTimeout, "the node does not answer");
