@@ -43,8 +43,8 @@ public static partial class ClusterMigrations
     }
 
     /// <summary>
-    /// Up to 0.7.0, a roster stayed open until the first worker, removal or restore. Returns false if the store did not answer. A member that
-    /// still has to register its key closes the roster itself.
+    /// Up to 0.7.0, a roster stayed open until the first worker, removal or restore. Returns false if the store did not answer.
+    /// A member that still has to register its key closes the roster itself.
     /// </summary>
     private static async Task<bool> TryCloseRosterAsync(ClusterPlace place, TimeProvider time, CancellationToken cancel)
     {
@@ -61,6 +61,6 @@ public static partial class ClusterMigrations
         }
     }
 
-    [LoggerMessage(55, LogLevel.Warning, "cannot replace the token in {Folder} by its hash: {Cause}; correct that, and restart this daemon")]
+    [LoggerMessage(55, LogLevel.Warning, "cannot replace the token in {Folder} by its hash: {Cause}; correct that, and restart")]
     private static partial void LogTokenKept(ILogger logger, string folder, string cause);
 }

@@ -16,9 +16,7 @@ internal static class QuorumGuard
     /// <summary>Returns the refusal, or null. A cluster that has lost its quorum may need just this restart.</summary>
     public static string? Refuse(CheckedMember[] voters, string ownId)
     {
-        // The health of an earlier release may be unknown, and must not hold its upgrade back.
-        var rows = voters.Select(voter => MemberRow.Of(voter, machine: voter.Member.IdText))
-            .Select(row => row.State == MemberRow.Unknown ? row with { State = MemberRow.Healthy } : row);
+        var rows = voters.Select(voter => MemberRow.Of(voter, machine: voter.Member.IdText));
         var quorum = new Quorum(RegistrySnapshot.Empty, EtcdHealth.Of(rows));
         if (!quorum.Holds || quorum.WhyNeeded(ownId) is not { } ill)
         {

@@ -5,7 +5,7 @@ namespace Coreutil.Cluster.Setup;
 /// <summary>Asks the rule of two releases before this machine gets another one.</summary>
 public static class ReleaseGuard
 {
-    /// <summary>Returns why this machine may not run the version, or null. A cluster that does not answer has no running releases.</summary>
+    /// <summary>Returns why this machine may not run the version, or null. A cluster that does not answer counts as stopped.</summary>
     public static async Task<string?> FindObstacleAsync(
         ClusterDirectory cluster, string version, TimeProvider time, CancellationToken cancel)
     {

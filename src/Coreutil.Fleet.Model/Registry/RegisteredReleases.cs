@@ -1,10 +1,11 @@
 using Coreutil.Core.Releases;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>Asks <see cref="ReleaseRule"/> about the machines whose fleetd is registered. Those with upstream's fleetd do not count.</summary>
+/// <summary>Asks <see cref="ReleaseRule"/> about the machines whose fleetd is registered. Upstream's fleetd does not count.</summary>
 public sealed class RegisteredReleases(IKeysApi keys, RegistryKeys paths)
 {
     /// <summary>Returns why the machine may not run this version, or null. What it runs so far does not count, because that ends.</summary>
@@ -17,7 +18,12 @@ public sealed class RegisteredReleases(IKeysApi keys, RegistryKeys paths)
     private async Task<IEnumerable<MachineState>> ReadMachinesAsync(CancellationToken cancel)
     {
         var files = await keys.ListFilesAsync($"{paths.Root}/machines", cancel);
-        var objects = files.Select(file => (Id: file.Key.Split('/')[^2], File: file)).Where(one => one.File.Key == paths.MachineObject(one.Id));
-        return objects.Select(one => RegistryJson.ReadMachine(one.Id, one.File.Value ?? "")).OfType<MachineState>();
+        return files.Select(ReadMachine).OfType<MachineState>();
+    }
+
+    private MachineState? ReadMachine(KeyNode file)
+    {
+        string id = file.Key.Split('/')[^2];
+        return file.Key == paths.MachineObject(id) ? RegistryJson.ReadMachine(id, file.Value ?? "") : null;
     }
 }

@@ -64,7 +64,7 @@ public sealed class LinkedOpenSslTests : IDisposable
         Assert.Contains("\"value\":\"v\"", await Published.ShellAsync(Curl($"{protocol} {_url}/v2/keys/k")), StringComparison.Ordinal);
     }
 
-    // Release 0.5.0 accepts each of these with OpenSSL 3.0, from a server and from a client (docs/reference/compatibility.md).
+    // OpenSSL 3.0 accepts each of these, from a server and from a client.
     [Theory]
     [InlineData("genrsa -traditional 1024", "-sha1")]
     [InlineData("genrsa -3 2048", "-sha224 -set_serial -5")]

@@ -49,7 +49,7 @@ public sealed class PackagedUnitTests
 
         Assert.Equal(unit, await MainPidAsync("s"));
 
-        // Like an earlier release, this wrapper feeds no watchdog.
+        // This wrapper feeds no watchdog.
         await host.ShellAsync("""
             mkdir /etc/systemd/system/fleet.service.d
             printf '[Service]\nExecStart=\nExecStart=/bin/sh -c "coreutil fleetd; exit"\n' >/etc/systemd/system/fleet.service.d/own.conf

@@ -33,9 +33,6 @@ internal sealed class FleetMachine : IAsyncDisposable
     /// <summary>Further variables of fleetd, as <c>NAME=VALUE</c>.</summary>
     public string[] Variables { get; init; } = [];
 
-    /// <summary>The command that starts fleetd, which may be that of another release.</summary>
-    public string[] Program { get; set; } = [Published.Link("fleetd")];
-
     public string Socket => Path.Combine(_directory, "fleet.sock");
 
     public string Log => _daemon?.Log ?? _ended;
@@ -48,7 +45,7 @@ internal sealed class FleetMachine : IAsyncDisposable
     public async Task StartAsync(params string[] arguments)
     {
         string[] naming = HostName is null ? [] : ["unshare", "--uts", "sh", "-ec", "hostname \"$0\"; exec \"$@\"", HostName];
-        string[] command = [.. naming, "env", .. Variables, .. Program, .. _arguments, .. arguments];
+        string[] command = [.. naming, "env", .. Variables, Published.Link("fleetd"), .. _arguments, .. arguments];
         _daemon = await Daemon.StartAsync(command[0], command[1..], () => Task.FromResult(File.Exists(Socket)));
     }
 

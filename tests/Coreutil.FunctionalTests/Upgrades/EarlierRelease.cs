@@ -10,12 +10,6 @@ internal static class EarlierRelease
 
     private static readonly string? _files = Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM");
 
-    public static string FindBinary()
-    {
-        SkipUnlessBuilt();
-        return $"{_files}/usr/bin/coreutil";
-    }
-
     public static Task<HostNetwork> StartNetworkAsync(string? root = null)
     {
         SkipUnlessBuilt();
@@ -43,7 +37,7 @@ internal static class EarlierRelease
 
     /// <summary>Writes a directory for <c>fleetctl setup --release</c>, and puts the program there too.</summary>
     public static Task PackAsync(string directory) => Published.ShellAsync($"""
-        mkdir -p {directory}; cd {directory}; cp {_files}/usr/lib/coreutil/install.sh {FindBinary()} .
+        mkdir -p {directory}; cd {directory}; cp {_files}/usr/lib/coreutil/install.sh {_files}/usr/bin/coreutil .
         archive=coreutil-$(./coreutil --version | head -n 1 | cut -d' ' -f2)-linux-x64.tar.gz
         (cd {_files}; find usr ! -type d | tar -c -T -) | gzip -1 >$archive; sha256sum $archive >$archive.sha256
         """);

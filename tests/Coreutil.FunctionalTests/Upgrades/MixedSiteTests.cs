@@ -2,7 +2,7 @@ using Coreutil.FunctionalTests.Backups;
 
 namespace Coreutil.FunctionalTests.Upgrades;
 
-/// <summary>A machine of the last release reads what this tree stores (docs/reference/compatibility.md, "Releases in one cluster").</summary>
+/// <summary>The last release reads what this tree stores (docs/reference/compatibility.md, "Releases in one cluster").</summary>
 public sealed class MixedSiteTests
 {
     private const string Visit = "curl -s -o /dev/null -w '%{http_code}' -H Host:a.test 127.0.0.1/hostname";

@@ -9,7 +9,11 @@ public sealed class ClusterDirectoryTests : PreparedMember
 {
     private static readonly JoinToken _token = new("fingerprint", "secret");
 
-    public ClusterDirectoryTests() => Files.Join(new(Files.Authority, "a=url", Files.Roster), Files.Key, Member.Address, _token);
+    public ClusterDirectoryTests()
+    {
+        var inviter = new MemberView(Store.Own, default, "", Protection.None, []);
+        Files.Join(new(Files.Authority, "a=url", Files.Roster!, inviter), Files.Key, Member.Address, _token);
+    }
 
     private MemberChoices SameLine => new(new("127.0.0.1", Member.JoinPort, _token) { Patience = TimeSpan.FromMinutes(1) }, null, null);
 

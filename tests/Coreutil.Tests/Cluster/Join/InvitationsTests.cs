@@ -82,5 +82,6 @@ public sealed class InvitationsTests
         Assert.NotNull(_invitations.Refuse(Request(secret, "second") with { IsTrial = true }));
     }
 
-    private static JoinRequest Request(string secret, string claim, string peerUrl = "https://10.0.0.2:2380") => new(secret, claim, "b", peerUrl);
+    private static JoinRequest Request(string secret, string claim, string peerUrl = "https://10.0.0.2:2380") =>
+        new(secret, claim, "b", peerUrl, new("b", "10.0.0.2", 2379, Key: ""));
 }

@@ -121,7 +121,7 @@ public sealed class JoiningTests : IAsyncDisposable
         var reply = await AskToJoinAsync(Request("b").Member, host, target, "b");
         Assert.Contains($",b={Request("b").Member.PeerUrl}", $",{reply.InitialCluster}", StringComparison.Ordinal);
         var again = await AskToJoinAsync(Request("b").Member, host, target, "b");
-        Assert.Equivalent(reply with { Inviter = null }, again with { Inviter = null });
+        Assert.Equivalent(reply, again with { Inviter = reply.Inviter });
     }
 
     // An attacker between the machines has a certificate authority of his own.

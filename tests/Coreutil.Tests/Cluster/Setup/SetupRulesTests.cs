@@ -57,18 +57,16 @@ public sealed class SetupRulesTests
     [InlineData("++-", "10.0.0.3 is not healthy")]
     [InlineData("-++", null)]
     [InlineData("---", null)]
-    [InlineData("+??", null)]
     [InlineData("++++-", null)]
     [InlineData("+++--", "10.0.0.4 is not healthy")]
     [InlineData("+--", null)]
-    [InlineData("+?-", "10.0.0.3 is not healthy")]
     [InlineData("+++-", "10.0.0.4 is not healthy")]
     public void A_restart_must_not_cost_the_quorum(string health, string? refusal)
     {
         CheckedMember[] voters =
         [
             .. health.Select((sign, at) => new CheckedMember(
-                new((ulong)at + 1, "n", [$"https://10.0.0.{at + 1}:2380"], []), new(sign == '+') { Doubt = sign == '?' ? "old" : null })),
+                new((ulong)at + 1, "n", [$"https://10.0.0.{at + 1}:2380"], []), new(sign == '+'))),
         ];
 
         Assert.Matches(refusal ?? "^$", QuorumGuard.Refuse(voters, voters[0].Member.IdText) ?? "");

@@ -214,6 +214,39 @@ public sealed class MachinePresenceTests : IAsyncDisposable
         Assert.Equal(1, _machine.Log.Count("Machine not registered"));
     }
 
+    [Theory]
+    [InlineData("other", true, true)]
+    [InlineData("other", false, false)]
+    [InlineData(FakeMachine.Id, true, false)]
+    public async Task Only_our_old_release_on_another_machine_is_an_obstacle(string id, bool isNative, bool isObstacle)
+    {
+        var old = Fleets.Machine(id) with { IsNative = isNative, Instance = "old", CoreutilVersion = isNative ? "0.4.0" : "" };
+        await _machine.Registry.RegisterMachineAsync(old, FakeMachine.Ttl, CancellationToken.None);
+        var releases = new RegisteredReleases(_machine.Keys, _machine.Layout);
+
+        Assert.Equal(isObstacle, await releases.FindObstacleAsync(FakeMachine.Id, "0.8.0", CancellationToken.None) is not null);
+    }
+
+    [Fact]
+    public async Task An_obstacle_is_logged_once_and_holds_the_registration_back_until_it_is_gone()
+    {
+        string? obstacle = "too old";
+        var presence = new MachinePresence(
+            _machine.Registry, _machine.Watch, () => Machine("one"), FakeMachine.Ttl, _machine.Time, _machine.Log)
+        {
+            FindObstacleAsync = _ => Task.FromResult<string?>(obstacle),
+        };
+        _machine.Run(cancel => presence.RunAsync(_ => Task.CompletedTask, cancel));
+        await _machine.Time.PassAsync(_second);
+        await _machine.Time.UntilAwaitedAsync(_second);
+        Assert.Equal((null, 1), (Object, _machine.Log.Count("does not register: too old")));
+
+        obstacle = null;
+        await _machine.Time.PassAsync(_second);
+
+        await Eventually.IsTrueAsync(() => presence.IsRegistered, "not registered");
+    }
+
     private static MachineState Machine(string instance) =>
         Fleets.Machine(FakeMachine.Id) with { IsNative = true, Instance = instance, ApiAddress = "http://10.0.0.1:49153" };
 
