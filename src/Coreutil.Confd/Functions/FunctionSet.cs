@@ -19,7 +19,7 @@ internal static class FunctionSet
         .. NumberFunctions.All,
         .. CollectionFunctions.All,
         .. HelperFunctions.All,
-        .. new RegexpFunctions(warn).All,
+        .. new RegexpFunctions().All,
         .. HostFunctions.Create(host),
         .. ForkFunctions.Added,
         .. isForkForm ? ForkFunctions.Changed : [],

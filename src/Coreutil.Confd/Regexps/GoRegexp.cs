@@ -11,7 +11,7 @@ namespace Coreutil.Confd.Regexps;
 /// they read UTF-16, and differ in classes, anchors and empty matches. All texts are byte strings (<see cref="GoText"/>). An instance is
 /// for one thread.
 /// </summary>
-internal sealed class GoRegexp : IRegexp
+internal sealed class GoRegexp
 {
     private readonly ImmutableArray<string> _groupNames;
     private readonly RegexpMatcher _matcher;

@@ -89,7 +89,6 @@ internal static class MetricsServer
             log.MetricsClientGone("the client is too slow");
             connection.Abort();
         });
-        await LenientRequest.RewriteAsync(connection, MaxRequestBytes);
         await next(connection);
     }
 

@@ -83,23 +83,6 @@ public sealed class MetricsServerTests : IDisposable
         Assert.StartsWith($"HTTP/1.1 {code} ", await answer.ReadLineAsync().Soon(), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("GET /metrics\n\n")]
-    [InlineData("GET /metrics HTTP/1.1\r\n\r\n")]
-    [InlineData("GET /metrics HTTP/1.0\r\nno colon\r\n\r\n")]
-    public async Task A_request_of_printf_and_nc_is_answered(string request)
-    {
-        var (server, port) = await ListenAsync();
-        await using var listening = server;
-        using var client = await ConnectAsync(port);
-        using var answer = new StreamReader(client.GetStream());
-
-        client.Client.Send(Encoding.ASCII.GetBytes(request));
-        client.Client.Shutdown(SocketShutdown.Send);
-
-        Assert.EndsWith($"\r\n\r\n{_status.Metrics()}", await answer.ReadToEndAsync().Soon(), StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task A_client_past_the_limit_is_refused()
     {
