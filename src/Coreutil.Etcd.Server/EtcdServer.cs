@@ -61,11 +61,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var limit = ConnectionLimit.OfProcess(_log);
         _bridges = new BridgePorts(config, limit, _log, time);
         _clientLoops = new SocketLoops(SocketLoops.OfMachine);
-        _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops)
-        {
-            MostStreams = config.MaximumStreams,
-            OptionalUrls = config.OptionalUrls,
-        };
+        _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops) { MostStreams = config.MaximumStreams };
         _peers = new Listeners(_log, time, limit, PortKind.Peer) { ServesWorkers = config.PeerRules is not null };
     }
 

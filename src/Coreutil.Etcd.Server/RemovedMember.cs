@@ -20,7 +20,7 @@ public static partial class RemovedMember
     {
         LogRemoved(logger, RemovalRecord.Explanation);
         var limit = ConnectionLimit.OfProcess(logger);
-        await using var listeners = new Listeners(logger, time, limit, PortKind.Client) { OptionalUrls = config.OptionalUrls };
+        await using var listeners = new Listeners(logger, time, limit, PortKind.Client);
         await listeners.ListenAsync(
             config.ListenClientUrls, config.InheritedClientSockets, config.ClientTls, "refusals", RefuseAsync, cancel);
         onReady();

@@ -41,9 +41,6 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     /// <summary>A peer port takes HTTP/2 after TLS has agreed on it, for the gRPC of workers.</summary>
     public bool ServesWorkers { get; init; }
 
-    /// <inheritdoc cref="EtcdConfig.OptionalUrls"/>
-    public ImmutableArray<(Uri Url, string Variable)> OptionalUrls { get; init; } = [];
-
     /// <summary>Listens on every URL. Sockets from the service manager replace the network URLs.</summary>
     public async Task ListenAsync(
         ImmutableArray<Uri> urls, ImmutableArray<int> inherited, TlsSettings tls, string purpose, RequestDelegate handler, CancellationToken cancel)
@@ -71,18 +68,6 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
         }
 
         foreach (var url in urls)
-        {
-            try
-            {
-                await OpenAsync(url);
-            }
-            catch (EtcdStartException unusable) when (FindVariableOf(url) is { } variable)
-            {
-                LogSkipped(logger, unusable.Message, variable);
-            }
-        }
-
-        async Task OpenAsync(Uri url)
         {
             var files = url.Scheme == Uri.UriSchemeHttps ? ReadTls(tls, purpose, url) : null;
             if (files is null && !tls.IsEmpty)
@@ -117,9 +102,6 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
 
     /// <summary>The URL as the user wrote it, without a slash at the end.</summary>
     public static string Text(Uri url) => url.OriginalString.TrimEnd('/');
-
-    /// <summary>It compares the objects, because a flag may name an equal URL, which is not optional.</summary>
-    private string? FindVariableOf(Uri url) => OptionalUrls.FirstOrDefault(optional => ReferenceEquals(optional.Url, url)).Variable;
 
     private async Task StartAsync(
         Action<KestrelServerOptions> bind, PortTransport transport, string where, string purpose, RequestDelegate handler,
@@ -281,9 +263,6 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
             return next(connection);
         });
     }
-
-    [LoggerMessage(113, LogLevel.Warning, "etcdmain: {Cause}; starting without it: correct {Variable}")]
-    private static partial void LogSkipped(ILogger logger, string cause, string variable);
 
     [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "etcdmain: listening for {Purpose} on {Url}")]
     private static partial void LogListening(ILogger logger, string purpose, string url);

@@ -36,7 +36,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     {
         (_config, _peerUrls, _log, _time) = (config, peerUrls, logger, time);
         var limit = ConnectionLimit.OfProcess(logger, descriptorsEach: 2);
-        _listeners = new Listeners(logger, time, limit, PortKind.Client) { OptionalUrls = config.OptionalUrls };
+        _listeners = new Listeners(logger, time, limit, PortKind.Client);
         _bridges = new BridgePorts(config, limit, logger, time);
         _endpoints = new ProxyEndpoints(config.Proxy.FailureWait, time, new Random());
         _http = new HttpMessageInvoker(PeerHttp.CreateHandler(config.PeerTls, config.Proxy.DialTimeout));

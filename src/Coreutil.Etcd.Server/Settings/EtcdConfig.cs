@@ -29,9 +29,6 @@ public sealed record EtcdConfig
     /// <summary>These serve only the metrics and the probes.</summary>
     public ImmutableArray<Uri> ListenMetricsUrls { get; init; } = [];
 
-    /// <summary>The URLs from variables that release 0.3.0 has ignored. An unusable one must not prevent a start.</summary>
-    public ImmutableArray<(Uri Url, string Variable)> OptionalUrls { get; init; } = [];
-
     public ImmutableArray<Uri> AdvertiseClientUrls { get; init; } = [new("http://localhost:2379"), new("http://localhost:4001")];
 
     public ImmutableArray<Uri> InitialAdvertisePeerUrls { get; init; } = [new("http://localhost:2380"), new("http://localhost:7001")];

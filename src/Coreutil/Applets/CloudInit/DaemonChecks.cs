@@ -28,7 +28,6 @@ internal static class DaemonChecks
     private static string? RefuseEtcdValue(string variable, string value) =>
         !_etcdWithoutFlag.Contains(variable)
         && EtcdFlags.All.First(known => known.Variable == variable) is var flag
-        && GivenFlags.FindReasonToSkip(flag, value) is null
         && EtcdFlagValues.Refuse(flag.Name, value) is { } reason
             ? $"invalid value {GoQuote.Quote(value)} for {variable}: {reason}"
             : null;

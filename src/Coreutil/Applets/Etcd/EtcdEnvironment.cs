@@ -26,11 +26,6 @@ internal static class EtcdEnvironment
             return ($"{recognized}, but unused: shadowed by corresponding flag ", false);
         }
 
-        if (GivenFlags.FindReasonToSkip(flag, value) is { } reason)
-        {
-            return ($"{recognized}, but unused: {reason}", true);
-        }
-
         // One of the flags with a note is a password.
         return (flag.Note is null ? $"flags: recognized and used environment variable {flag.Variable}={value}" : recognized, false);
     }

@@ -13,6 +13,8 @@ internal sealed partial record EtcdSettings
 
     private static EtcdConfig AddFlagsOfEtcd3(EtcdConfig config, Dictionary<string, string> given) => config with
     {
+        ListenClientUrls = [.. config.ListenClientUrls, .. UrlsIfAny(given, "listen-client-http-urls")],
+        ListenMetricsUrls = UrlsIfAny(given, "listen-metrics-urls"),
         ServesV2Keys = Flag(given, "enable-v2"),
         ServesGateway = Flag(given, "enable-grpc-gateway"),
         WatchProgressInterval = Interval(given, "watch-progress-notify-interval") ?? config.WatchProgressInterval,
@@ -25,31 +27,6 @@ internal sealed partial record EtcdSettings
         // Upstream etcd also takes its default for a cost that bcrypt does not have.
         PasswordCost = Count(given, "bcrypt-cost") is >= 4 and <= 31 and var cost ? cost : config.PasswordCost,
     };
-
-    private static EtcdConfig AddUrlsOfEtcd3(EtcdConfig config, Dictionary<string, string> given, IReadOnlyDictionary<string, string> flags)
-    {
-        var optional = new List<(Uri, string)>();
-        var clients = ReadUrls("listen-client-http-urls");
-        var metrics = ReadUrls("listen-metrics-urls");
-        return config with
-        {
-            ListenClientUrls = [.. config.ListenClientUrls, .. clients],
-            ListenMetricsUrls = metrics,
-            OptionalUrls = [.. optional],
-        };
-
-        ImmutableArray<Uri> ReadUrls(string name)
-        {
-            var urls = UrlsIfAny(given, name);
-            if (!flags.ContainsKey(name) && !given.ContainsKey("config-file"))
-            {
-                string variable = Etcd3Flags.All.First(flag => flag.Name == name).Variable;
-                optional.AddRange(urls.Select(url => (url, variable)));
-            }
-
-            return urls;
-        }
-    }
 
     private static TokenLifetime? ToTokenLifetime(Dictionary<string, string> given)
     {

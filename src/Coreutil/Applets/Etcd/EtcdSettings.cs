@@ -32,9 +32,8 @@ internal sealed partial record EtcdSettings(EtcdConfig Config, Joining Joining, 
             sources.Read(flags, variable);
             var given = sources.Values;
             TranslateOldAddresses(given);
-            bool isMadeForEtcd3 = flags.Keys.Any(Etcd3Flags.Has) && !given.ContainsKey("enable-v3");
+            bool isMadeForEtcd3 = sources.HasFlagOfEtcd3 && !given.ContainsKey("enable-v3");
             var config = AddFlagsOfEtcd3(ToConfig(given), given) with { FoundsWithV3 = isMadeForEtcd3 };
-            config = AddUrlsOfEtcd3(config, given, flags);
             return new EtcdSettings(config, ToJoining(given), [.. sources.Warnings, .. FindWarnings(config, given)], null)
             {
                 Notes = [.. sources.Notes],

@@ -30,30 +30,15 @@ internal sealed class GivenFlags
     /// <summary>One line for each flag that has nothing to do.</summary>
     public List<string> Notes { get; } = [];
 
-    /// <summary>
-    /// Returns why a variable of etcd 3 is skipped, or null. Releases up to 0.3.0 did not know these variables, so only a restriction may
-    /// prevent a start, and none may close an API.
-    /// </summary>
-    public static string? FindReasonToSkip(EtcdFlag flag, string value)
-    {
-        if (flag.IsForSecurity || !Etcd3Flags.Has(flag.Name))
-        {
-            return null;
-        }
-
-        if (flag.Name is "enable-v2" or "enable-grpc-gateway" && !IsOn(flag, value))
-        {
-            return $"give --{flag.Name}=false as a flag to close this API";
-        }
-
-        return EtcdFlagValues.Refuse(flag.Name, value) ?? (IsOn(flag, value) ? flag.Remedy : null);
-    }
+    /// <summary>True if the command line or a variable has a flag that etcd 2.3 lacks.</summary>
+    public bool HasFlagOfEtcd3 { get; private set; }
 
     /// <exception cref="FormatException">A value is wrong, or a flag is refused.</exception>
     public void Read(IReadOnlyDictionary<string, string> flags, Func<string, string?> variable)
     {
         Values = new(flags, StringComparer.Ordinal);
         var variables = AddVariables(variable);
+        HasFlagOfEtcd3 = Values.Keys.Any(Etcd3Flags.Has);
         if (Values.GetValueOrDefault("config-file") is { Length: > 0 } path)
         {
             ReplaceByFile(path);
@@ -80,9 +65,7 @@ internal sealed class GivenFlags
         List<EtcdFlag> added = [];
         foreach (var flag in EtcdFlags.All)
         {
-            if (variable(flag.Variable) is { Length: > 0 } value
-                && FindReasonToSkip(flag, value) is null
-                && Values.TryAdd(flag.Name, value))
+            if (variable(flag.Variable) is { Length: > 0 } value && Values.TryAdd(flag.Name, value))
             {
                 added.Add(flag);
             }

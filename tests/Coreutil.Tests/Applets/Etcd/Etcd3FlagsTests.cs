@@ -48,16 +48,24 @@ public sealed partial class Etcd3FlagsTests : IAsyncDisposable
     public void A_wrong_restriction_prevents_the_start(string variable, string value) =>
         Assert.Matches(variable, EtcdSettings.Read(new Dictionary<string, string>(), name => name == variable ? value : null).Failure);
 
-    [Fact]
-    public async Task Variables_that_earlier_releases_ignored_neither_prevent_a_start_nor_change_the_APIs()
-    {
-        await _etcd.StartAsync(
-            "", "ETCD_LOG_LEVEL=loud", "ETCD_ENABLE_V2=false", "ETCD_MEMORY_MLOCK=true", "ETCD_DISCOVERY_PASSWORD=hush",
-            $"ETCD_LOG_OUTPUTS={_etcd.Root}/missing/log");
+    [Theory]
+    [InlineData("ETCD_LOG_LEVEL", "loud", "^invalid value \"loud\" for ETCD_LOG_LEVEL: it must be debug")]
+    [InlineData("ETCD_MEMORY_MLOCK", "true", "^--memory-mlock is not supported")]
+    public void A_variable_is_refused_like_its_flag(string variable, string value, string reason) =>
+        Assert.Matches(reason, EtcdSettings.Read(new Dictionary<string, string>(), name => name == variable ? value : null).Failure);
 
-        Assert.Matches("^200", await GetAsync($"{_etcd.Url}/v2/keys"));
-        Assert.Matches("2.3.8", await GetAsync($"{_etcd.Url}/version"));
-        Assert.True(_etcd.HasLogged("ETCD_ENABLE_V2, but unused"));
+    [Theory]
+    [InlineData("ETCD_LOGGER", true)]
+    [InlineData("ETCD_NAME", false)]
+    public void Only_a_variable_of_etcd_3_founds_a_cluster_with_v3(string variable, bool hasV3) => Assert.Equal(
+        hasV3, EtcdSettings.Read(new Dictionary<string, string>(), name => name == variable ? "zap" : null).Config.FoundsWithV3);
+
+    [Fact]
+    public async Task Neither_a_password_nor_a_missing_log_file_disturbs_the_log()
+    {
+        await _etcd.StartAsync("", "ETCD_DISCOVERY_PASSWORD=hush", $"ETCD_LOG_OUTPUTS={_etcd.Root}/missing/log");
+
+        Assert.True(_etcd.HasLogged("so the log continues here"));
         Assert.False(_etcd.HasLogged("hush"));
     }
 
@@ -65,7 +73,7 @@ public sealed partial class Etcd3FlagsTests : IAsyncDisposable
     public async Task A_flag_of_etcd_3_switches_v3_on_only_in_a_new_cluster()
     {
         await using var old = new RunningEtcd();
-        await old.StartAsync();
+        await old.StartAsync("--enable-v3=false");
 
         await old.StartAsync("--logger zap");
         await _etcd.StartAsync("--logger zap --quota-backend-bytes=-1 --cipher-suites= --listen-peer-urls http://localhost:0");
@@ -75,11 +83,13 @@ public sealed partial class Etcd3FlagsTests : IAsyncDisposable
         Assert.Matches("2.3.8", await GetAsync($"{old.Url}/version"));
     }
 
-    [Fact]
-    public async Task The_keys_of_v2_and_the_gateway_can_be_closed()
+    [Theory]
+    [InlineData("--enable-v2=false --enable-grpc-gateway=false")]
+    [InlineData("", "ETCD_ENABLE_V2=false", "ETCD_ENABLE_GRPC_GATEWAY=false")]
+    public async Task The_keys_of_v2_and_the_gateway_can_be_closed(string flags, params string[] variables)
     {
         string second = DebianEtcd.FreeUrl();
-        await _etcd.StartAsync($"--enable-v2=false --enable-grpc-gateway=false --listen-client-http-urls {second}");
+        await _etcd.StartAsync($"--listen-client-http-urls {second} {flags}", variables);
         using var client = new V3Client(_etcd.Url);
 
         await client.PutAsync("/a");

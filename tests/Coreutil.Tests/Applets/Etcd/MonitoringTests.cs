@@ -13,38 +13,19 @@ public sealed class MonitoringTests : IAsyncDisposable
     private readonly RunningEtcd _etcd = new();
 
     [Fact]
-    public async Task A_busy_port_for_metrics_prevents_the_start_only_as_a_flag()
+    public async Task A_busy_port_for_metrics_prevents_the_start()
     {
-        await using var etcd = new RunningEtcd();
-        using var other = new TcpListener(IPAddress.Loopback, new Uri(etcd.MetricsUrl).Port);
+        using var other = new TcpListener(IPAddress.Loopback, new Uri(_etcd.MetricsUrl).Port);
         other.Start();
 
-        await etcd.StartAsync();
+        await Assert.ThrowsAsync<FalseException>(() => _etcd.StartAsync());
 
-        Assert.True(etcd.HasLogged("correct ETCD_LISTEN_METRICS_URLS"), etcd.Log.ToString());
-        Assert.StartsWith("200 ", await RunningEtcd.GetAsync($"{etcd.Url}/v2/keys"), StringComparison.Ordinal);
-        await Assert.ThrowsAsync<FalseException>(() => etcd.StartAsync($"--listen-metrics-urls {etcd.MetricsUrl}"));
-        Assert.True(etcd.HasLogged($"cannot listen on {etcd.MetricsUrl}"), etcd.Log.ToString());
+        Assert.True(_etcd.HasLogged($"cannot listen on {_etcd.MetricsUrl}"), _etcd.Log.ToString());
     }
 
     [Fact]
-    public async Task A_variable_with_more_client_urls_loses_only_the_unusable_ones()
+    public async Task An_unusable_url_among_more_client_urls_prevents_the_start()
     {
-        string usable = DebianEtcd.FreeUrl();
-
-        await _etcd.StartAsync("", $"ETCD_LISTEN_CLIENT_HTTP_URLS={_etcd.Url},https://127.0.0.1:0,{usable}");
-
-        Assert.True(_etcd.HasLogged("correct ETCD_LISTEN_CLIENT_HTTP_URLS"), _etcd.Log.ToString());
-        Assert.StartsWith("200 ", await GetAsync($"{usable}/v2/keys"), StringComparison.Ordinal);
-        await Assert.ThrowsAsync<FalseException>(() => _etcd.StartAsync($"--listen-client-http-urls {_etcd.Url}"));
-    }
-
-    [Fact]
-    public async Task A_busy_client_port_prevents_the_start_although_a_variable_names_it_too()
-    {
-        using var other = new TcpListener(IPAddress.Loopback, new Uri(_etcd.Url).Port);
-        other.Start();
-
         await Assert.ThrowsAsync<FalseException>(() => _etcd.StartAsync("", $"ETCD_LISTEN_CLIENT_HTTP_URLS={_etcd.Url}"));
 
         Assert.True(_etcd.HasLogged($"cannot listen on {_etcd.Url}"), _etcd.Log.ToString());

@@ -41,8 +41,7 @@ internal sealed class RunningEtcd(string name = "m", string scheme = "http") : I
             + $"--listen-peer-urls {PeerUrl} --initial-advertise-peer-urls {PeerUrl} "
             + $"--heartbeat-interval 20 --election-timeout 500 {flags}";
         _running = Multicall.RunAsync(AppletTable.All, context, command.TrimEnd().Split(' '), _stop.Token);
-        await Eventually.IsTrueAsync(
-            () => _running.IsCompleted || HasLogged("listening for metrics") || HasLogged("correct ETCD_LISTEN_METRICS"), Log.ToString);
+        await Eventually.IsTrueAsync(() => _running.IsCompleted || HasLogged("listening for metrics"), Log.ToString);
         Assert.False(_running.IsCompleted, Log.ToString());
     }
 
