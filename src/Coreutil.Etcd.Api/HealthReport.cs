@@ -11,7 +11,7 @@ public sealed record HealthReport(bool IsHealthy)
     public const string DataDiffers = "data_differs";
     public const string Unreachable = "unreachable";
 
-    /// <summary>The constants above that apply, with blanks between them. Upstream etcd and releases before 0.6.0 send none.</summary>
+    /// <summary>The constants above that apply, with blanks between them. Upstream etcd sends none.</summary>
     public string? Codes { get; init; }
 
     /// <summary>Why the member is not healthy. Null for a healthy member, and in the answers of upstream etcd before 3.5.</summary>
@@ -20,7 +20,7 @@ public sealed record HealthReport(bool IsHealthy)
     /// <summary>Problems that an administrator must solve while the member serves, or null.</summary>
     public string? Alarm { get; init; }
 
-    /// <summary>Set if another member made this report and knows only that this one is connected. The text says why.</summary>
+    /// <summary>Why a client could not find out the health. No member sends it.</summary>
     public string? Doubt { get; init; }
 
     /// <summary>The IDs of the members that this one does not hear, with blanks between them. Only other members are told.</summary>
@@ -47,7 +47,6 @@ public sealed record HealthReport(bool IsHealthy)
         {
             Reason = Text("reason"),
             Alarm = Text("alarm"),
-            Doubt = Text("doubt"),
             Codes = Text("codes"),
             Unheard = Text("unheard"),
         };
@@ -81,7 +80,7 @@ public sealed record HealthReport(bool IsHealthy)
     {
         string health = IsHealthy ? "true" : "false";
         (string Name, string? Text)[] all =
-            [("health", health), ("reason", Reason), ("alarm", Alarm), ("doubt", Doubt), ("codes", Codes), ("unheard", Unheard)];
+            [("health", health), ("reason", Reason), ("alarm", Alarm), ("codes", Codes), ("unheard", Unheard)];
         return all.Where(pair => pair.Text is not null);
     }
 }

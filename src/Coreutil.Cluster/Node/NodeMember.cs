@@ -120,7 +120,6 @@ public sealed class NodeMember(NodeRequest request)
         AdvertiseClientUrls = request.AdvertisedClientUrls,
         ProtectedKeys = [new FleetConfig().EtcdKeyPrefix, .. Files.Protection.Keys],
         EnablesV3 = request.EnablesV3,
-        FindV3Obstacle = V3Obstacles.Find,
     });
 
     public FleetConfig ReadFleetConfig() => ReadFleetConfig(isOpen: !IsAlone);

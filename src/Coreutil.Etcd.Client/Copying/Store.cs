@@ -88,8 +88,9 @@ internal sealed record Store(RpcClient Client, long Revision, DescribeResponse? 
         }
         catch (RpcException unknown) when (unknown.Error.Code == RpcCode.Unimplemented)
         {
-            // Upstream etcd says "unknown service".
-            return unknown.Message == $"unknown method /{Method}" ? throw new CopyException("it runs coreutil 0.3.0: upgrade it") : null;
+            // Upstream etcd says "unknown service". A store of coreutil that passed for it would lose what only its v2 API shows.
+            bool isUpstream = unknown.Message != $"unknown method /{Method}";
+            return isUpstream ? null : throw new CopyException("its coreutil cannot describe the store for a copy: upgrade it");
         }
     }
 }

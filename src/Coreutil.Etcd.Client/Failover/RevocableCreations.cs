@@ -63,7 +63,7 @@ public sealed class RevocableCreations(IKeysApi inner, string directory) : Forwa
         }
         catch (EtcdException)
         {
-            // A full store must still take removals, and a member of 0.3.0 lets no worker write a marker.
+            // A full store must still take removals.
         }
 
         Interlocked.CompareExchange(ref _marker, new(directory), marker);

@@ -63,7 +63,7 @@ public sealed class ClusterHealth(EtcdHttpClient http)
         }
         catch (EtcdApiException)
         {
-            // Upstream etcd and earlier releases lack the route.
+            // Upstream etcd lacks the route.
             return [];
         }
     }
@@ -71,7 +71,7 @@ public sealed class ClusterHealth(EtcdHttpClient http)
     private async Task<(HealthReport Report, bool IsAnswer)> CheckAsync(
         Member member, ImmutableArray<Member> members, HealthReport? relayed, CancellationToken cancel)
     {
-        if (relayed is { Doubt: null })
+        if (relayed is not null)
         {
             return (relayed, true);
         }
@@ -85,11 +85,6 @@ public sealed class ClusterHealth(EtcdHttpClient http)
         if (results.FirstOrDefault(result => result.IsAnswer) is { IsAnswer: true } answered)
         {
             return answered;
-        }
-
-        if (relayed is not null)
-        {
-            return (relayed, true);
         }
 
         return results.Length > 0 ? results[0] : (Unknown(NoAddress), false);

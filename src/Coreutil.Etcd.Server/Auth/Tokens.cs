@@ -11,7 +11,7 @@ namespace Coreutil.Etcd.Server.Auth;
 /// </summary>
 internal static class Tokens
 {
-    /// <param name="issued">The Unix time in milliseconds, for a token with a lifetime. Releases up to 0.3.0 refuse such a token.</param>
+    /// <param name="issued">The Unix time in milliseconds, for a token with a lifetime.</param>
     public static string For(AuthUser user, byte[] secret, long? issued)
     {
         string stamp = issued is null ? "" : string.Create(CultureInfo.InvariantCulture, $".{issued}");

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
@@ -79,12 +78,7 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
             return silent;
         }
 
-        return await peer.RequestAsync(HttpMethod.Get, PeerHeaders.HealthPath, cancel) switch
-        {
-            (HttpStatusCode.OK, var body) => Read(body) ?? silent,
-            (HttpStatusCode.NotFound, _) => await OfEarlierReleaseAsync(cancel),
-            _ => silent,
-        };
+        return await peer.AskAsync(HttpMethod.Get, PeerHeaders.HealthPath, cancel) is { } body ? Read(body) ?? silent : silent;
     }
 
     private static HealthReport? Read(string body)
@@ -97,21 +91,6 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
         {
             return null;
         }
-    }
-
-    /// <summary>
-    /// A member of release caacb7b cannot be asked. It passes while it is connected to a cluster with a quorum, because an upgrade waits
-    /// for the health of all members before each of its steps.
-    /// </summary>
-    private async Task<HealthReport> OfEarlierReleaseAsync(CancellationToken cancel)
-    {
-        var own = await OfSelfAsync(cancel);
-        bool passes = own.IsHealthy || own.Codes == HealthReport.DiskFull;
-        return new(passes)
-        {
-            Reason = passes ? null : $"member {member.Self.IdText} cannot confirm a quorum",
-            Doubt = "it is connected, but its release tells its health only on its own machine",
-        };
     }
 
     private string? DescribeHangingDisk()

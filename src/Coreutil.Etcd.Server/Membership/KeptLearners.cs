@@ -11,15 +11,6 @@ internal sealed class KeptLearners(LocalMember member)
     /// <summary>Marks a learner before it is added. Returns null, or why that has failed.</summary>
     public async Task<string?> TryMarkAsync(Member learner, CancellationToken cancel)
     {
-        // A release that knows the mark also answers this question.
-        foreach (var voter in member.All.Where(known => !known.IsLearner))
-        {
-            if (await AskWhoCaughtUpAsync(voter, cancel) is null)
-            {
-                return $"member {voter.Name} ({voter.IdText}) is down, or its release would promote a learner: start, upgrade or remove it";
-            }
-        }
-
         var result = await member.Store.ProposeAsync(ClusterRecords.KeepLearner(learner, member.Loop.Time.GetUtcNow()), cancel);
         return result.Outcome.Refusal?.Cause;
     }

@@ -1,14 +1,13 @@
 using System.Text;
 using Coreutil.Etcd.Api;
-using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Membership;
 
-/// <summary>Switches the v3 API on, but only if that shuts out no program that the cluster has now. There is no way back.</summary>
-internal sealed partial class V3Switch(LocalMember member, EtcdConfig config, ILogger log)
+/// <summary>Switches the v3 API on. Like each command, that needs a format that all members read. There is no way back.</summary>
+internal sealed partial class V3Switch(LocalMember member, ILogger log)
 {
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(10);
@@ -26,11 +25,6 @@ internal sealed partial class V3Switch(LocalMember member, EtcdConfig config, IL
         if (IsOn)
         {
             return null;
-        }
-
-        if ((FindOldMembers() ?? config.FindV3Obstacle?.Invoke(new MemberStore(member))) is { } obstacle)
-        {
-            return obstacle;
         }
 
         long indexBytes = IndexBytesOf(member.Store.View.Keys, pathBytes: 0);
@@ -79,19 +73,6 @@ internal sealed partial class V3Switch(LocalMember member, EtcdConfig config, IL
         ?? (KeyEntry.Overhead + pathBytes);
 
     private static TimeSpan Longer(TimeSpan pause) => 2 * pause < _longestPause ? 2 * pause : _longestPause;
-
-    /// <summary>A member that has never started does not count. It would name the cause at its start if its release were too old.</summary>
-    private string? FindOldMembers()
-    {
-        var view = member.Store.View;
-        string[] old =
-        [
-            .. ClusterRecords.Members(view)
-                .Where(known => known.Name.Length > 0 && ClusterRecords.FormatsOf(view, known)?.Command.Contains(V3Command.Format) != true)
-                .Select(known => $"{known.Name} ({known.IdText}) at {known.PeerHost}"),
-        ];
-        return old.Length == 0 ? null : $"the release of member {string.Join(" and ", old)} has no v3 API: upgrade and restart it";
-    }
 
     [LoggerMessage(EventId = 22, Level = LogLevel.Information, Message = "etcdserver: the v3 API is on")]
     private static partial void LogOn(ILogger logger);

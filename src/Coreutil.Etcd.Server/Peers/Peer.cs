@@ -46,7 +46,7 @@ internal sealed partial class Peer : IAsyncDisposable
     private readonly PeerOutbox _others;
     private ImmutableArray<string> _urls;
     private string _lastTrouble = "";
-    private volatile bool _isOfFirstRelease;
+    private volatile bool _hasOtherFrames;
     private int _openReaders;
     private long _activeSince;
     private long _reportedUnreachable;
@@ -79,7 +79,7 @@ internal sealed partial class Peer : IAsyncDisposable
     {
         bool isAppend = message is Message.Append;
         Statistics.OnSend(message);
-        if (!_isOfFirstRelease && (isAppend ? _appends : _others).TrySend(message))
+        if (!_hasOtherFrames && (isAppend ? _appends : _others).TrySend(message))
         {
             Statistics.SentBytes.Add(MessageCodec.SizeOf(message));
             return;
@@ -105,11 +105,7 @@ internal sealed partial class Peer : IAsyncDisposable
     }
 
     /// <summary>Sends a request to the peer's port. Null if the peer does not answer or refuses.</summary>
-    public async Task<string?> AskAsync(HttpMethod method, string path, CancellationToken cancel) =>
-        await RequestAsync(method, path, cancel) is (HttpStatusCode.OK, var body) ? body : null;
-
-    /// <summary>Sends a request to the peer's port, and returns its answer with any status. Null if the peer does not answer.</summary>
-    public async Task<(HttpStatusCode Status, string Body)?> RequestAsync(HttpMethod method, string path, CancellationToken cancel)
+    public async Task<string?> AskAsync(HttpMethod method, string path, CancellationToken cancel)
     {
         if (Urls.FirstOrDefault() is not { } url)
         {
@@ -122,7 +118,7 @@ internal sealed partial class Peer : IAsyncDisposable
         {
             using var request = PeerHeaders.Request(method, url + path, _context.Cluster, _context.Self, Id);
             using var reply = await _context.Http.SendAsync(request, patience.Token);
-            return (reply.StatusCode, await reply.Content.ReadAsStringAsync(patience.Token));
+            return reply.StatusCode == HttpStatusCode.OK ? await reply.Content.ReadAsStringAsync(patience.Token) : null;
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested && failure is HttpRequestException or IOException or OperationCanceledException)
         {
@@ -196,10 +192,10 @@ internal sealed partial class Peer : IAsyncDisposable
             }
 
             // No message goes to such a member or comes from it. For both it is a network partition, which loses nothing.
-            _isOfFirstRelease = PeerHeaders.IsOfFirstRelease(reply);
-            if (_isOfFirstRelease)
+            _hasOtherFrames = PeerHeaders.HasOtherFrames(reply);
+            if (_hasOtherFrames)
             {
-                OnTrouble(url, "it runs release d8eabb7, which cannot work with later ones: upgrade that member too");
+                OnTrouble(url, "its messages have a format that this member does not read: upgrade that member too");
                 return StreamEnd.Failed;
             }
 

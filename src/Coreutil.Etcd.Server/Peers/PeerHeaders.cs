@@ -35,10 +35,10 @@ internal static class PeerHeaders
     public static string TextOf(ImmutableArray<string> protectedKeys) => string.Join(',', protectedKeys.Order(StringComparer.Ordinal).Select(Uri.EscapeDataString)).Replace("%2F", "/", StringComparison.Ordinal);
 
     /// <summary>
-    /// True for an answer of release d8eabb7. It names the same wire version as later releases, but has other frames and cannot read their
-    /// commands. Only the later ones send their protected keys, also if there are none.
+    /// True for an answer in the early form of wire version 1, which lacks the header of the protected keys. Its sender has other frames,
+    /// and would acknowledge commands that it cannot read.
     /// </summary>
-    public static bool IsOfFirstRelease(HttpResponseMessage reply) =>
+    public static bool HasOtherFrames(HttpResponseMessage reply) =>
         reply.Headers.Contains(Wire) && !reply.Headers.Contains(ProtectedKeys);
 
     public static ulong? ParseId(string? text) =>

@@ -115,9 +115,6 @@ public sealed record EtcdConfig
     /// <summary>The cost of bcrypt for new passwords.</summary>
     public int PasswordCost { get; init; } = UsualPasswordCost;
 
-    /// <summary>Looks in the keys for a client that the v3 API would break. Returns it with the next step, or null.</summary>
-    public Func<IMemberStore, string?>? FindV3Obstacle { get; init; }
-
     public int MaximumKeyBytes { get; init; } = 32 << 10;
 
     /// <summary>The approximate memory of the store above which writes are refused. Null derives it from the available memory.</summary>

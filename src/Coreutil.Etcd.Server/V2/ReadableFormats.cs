@@ -11,8 +11,8 @@ internal sealed record ReadableFormats(FormatRange Command, FormatRange Snapshot
     private const string Name = "formats";
 
     /// <summary>
-    /// The formats of a member that has announced none. It has never started, or it runs release caacb7b. That release writes its
-    /// attributes again at its start, so a member that goes back to it also takes back its announcement.
+    /// The formats of a member that has announced none. It has never started, or its stored attributes are from before the
+    /// announcements.
     /// </summary>
     public static ReadableFormats Unannounced { get; } = new(Command: new(3, 3), Snapshot: new(2, 2), Wire: new(1, 1));
 

@@ -152,25 +152,6 @@ public sealed class PackagedUnitTests
         Assert.Equal("1\n", open.Output);
     }
 
-    // An older fleetd cannot use the socket. If it were locked out, its units would run twice.
-    [Theory]
-    [InlineData("upgrade", "[Service]", "\nETCD_PROTECTED_KEYS=\n")]
-    [InlineData("upgrade", "Environment=ETCD_PROTECTED_KEYS=/_coreos.com/fleet", null)]
-    [InlineData("install", "[Service]", null)]
-    public async Task An_upgrade_protects_no_keys_of_a_running_cluster(string action, string unit, string? settings)
-    {
-        using var root = new TemporaryDirectory();
-        Directory.CreateDirectory(root["usr/lib/systemd/system"]);
-        await File.WriteAllTextAsync(root["usr/lib/systemd/system/etcd.service"], unit, TestContext.Current.CancellationToken);
-
-        var outcome = await Published.RunAsync(
-            "/bin/sh", [Path.Combine(Published.Root, "packaging", "debian", "preinst"), action, "0.0.1"], environment: new Dictionary<string, string> { ["DPKG_ROOT"] = root[""].TrimEnd('/') });
-
-        Assert.Equal(0, outcome.ExitCode);
-        Assert.Equal(settings is not null, File.Exists(root["etc/default/etcd"]));
-        Assert.True(settings is null || (await File.ReadAllTextAsync(root["etc/default/etcd"], TestContext.Current.CancellationToken)).EndsWith(settings, StringComparison.Ordinal));
-    }
-
     /// <summary>Starts a host with the units of the package.</summary>
     private static Task<NspawnHost> StartHostAsync() => NspawnHost.StartAsync(
         Directory.CreateTempSubdirectory("coreutil-unit-").FullName,

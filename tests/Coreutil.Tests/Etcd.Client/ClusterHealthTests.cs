@@ -11,15 +11,8 @@ public sealed class ClusterHealthTests
 
     [Fact]
     public async Task The_answers_that_a_member_has_collected_need_no_client_URL() => Assert.Equal(
-        ["healthy", "unhealthy: full", "unknown"],
-        await CheckAsync(
-            [Closed, Closed, Closed],
-            """{"id":"1","health":"true"},{"id":"2","health":"false","reason":"full"},{"id":"3","health":"true","doubt":"old"}"""));
-
-    [Fact]
-    public async Task A_member_of_an_earlier_release_is_asked_at_its_own_URL() => Assert.Equal(
-        ["healthy", "unhealthy: ill"],
-        await CheckAsync(["@/well", "@/ill"], relayed: """{"id":"1","health":"true"},{"id":"2","health":"true","doubt":"old"}"""));
+        ["healthy", "unhealthy: full"],
+        await CheckAsync([Closed, Closed], """{"id":"1","health":"true"},{"id":"2","health":"false","reason":"full"}"""));
 
     [Fact]
     public async Task Without_a_member_that_collects_each_one_is_asked() => Assert.Equal(

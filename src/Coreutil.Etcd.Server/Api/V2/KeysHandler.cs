@@ -162,7 +162,7 @@ internal sealed class KeysHandler(
     }
 
     /// <summary>
-    /// The test comes before the log, so that older members can apply the entry. It sees each write that was acknowledged before the
+    /// The test comes before the log, so the entry needs no format of its own. It sees each write that was acknowledged before the
     /// request arrived, which is enough to refuse a delayed one.
     /// </summary>
     private async Task<StoreResult> ProposeUnlessDelayedAsync(KeysRequest.Write write, CancellationToken cancel)

@@ -32,11 +32,6 @@ public sealed class KeptLearnerTests
         await later.UntilAsync(() => TryPromoteAsync(later, id));
         await kept.UntilMetricAsync("etcd_server_is_learner 0");
         Assert.Matches($"peer_sent_bytes_total{{To=\"{id:x}\"}} [1-9]", await RunningEtcd.GetAsync($"{first.Url}/metrics"));
-
-        // A voter that cannot be asked might run an earlier release.
-        await kept.StopAsync();
-        var refusal = await Assert.ThrowsAsync<RpcException>(() => AddLearnerAsync(later, DebianEtcd.FreeUrl()));
-        Assert.Matches("member b .* is down", refusal.Message);
     }
 
     [Fact]

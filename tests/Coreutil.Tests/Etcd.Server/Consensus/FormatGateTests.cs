@@ -32,10 +32,14 @@ public sealed class FormatGateTests
     }
 
     [Fact]
-    public async Task An_import_waits_for_the_last_member_with_the_v3_API_of_an_earlier_release()
+    public async Task The_switch_to_v3_and_an_import_wait_for_the_last_member_that_lacks_their_format()
     {
         await using var member = await StartLeaderAsync();
         await AnnounceAsync(member, new FormatRange(2, 6), Self, Second);
+        await AnnounceAsync(member, new FormatRange(2, 4), Third);
+        Assert.Null((await member.Propose(V3Records.CreateSecret(default)).Soon()).Outcome.Refusal);
+        Assert.Equal(RequestFailure.UnreadableFormat, await FailureOfAsync(new V3Command.Enable()));
+
         await AnnounceAsync(member, new FormatRange(2, 5), Third);
         Assert.Null(await FailureOfAsync(new V3Command.Enable()));
         Assert.Equal(RequestFailure.UnreadableFormat, await FailureOfAsync(new V3Command.Import(new())));

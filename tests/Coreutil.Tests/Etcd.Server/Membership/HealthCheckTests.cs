@@ -111,17 +111,14 @@ public sealed class HealthCheckTests
     }
 
     [Theory]
-    [InlineData(true, 200, """{"health": "true", "alarm": "its own"}""", 200, "its own")]
-    [InlineData(false, 200, """{"health": "false", "reason": "its own"}""", 503, "its own")]
-    [InlineData(false, 404, "404 page not found", 200, "\"doubt\"")] // release caacb7b
-    [InlineData(true, 404, "404 page not found", 200, "\"doubt\"")]
-    public async Task Another_member_judges_itself(bool isOwnDiskFull, int peerStatus, string peerBody, int status, string part)
+    [InlineData(true, """{"health": "true", "alarm": "its own"}""", 200, "its own")]
+    [InlineData(false, """{"health": "false", "reason": "its own"}""", 503, "its own")]
+    public async Task Another_member_judges_itself(bool isOwnDiskFull, string peerBody, int status, string part)
     {
         await using var peer = await LoopbackServer.StartAsync(async context =>
         {
             if (context.Request.Path == PeerHeaders.HealthPath)
             {
-                context.Response.StatusCode = peerStatus;
                 await context.Response.WriteAsync(peerBody);
                 return;
             }

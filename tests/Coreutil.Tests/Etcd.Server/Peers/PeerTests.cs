@@ -84,7 +84,7 @@ public sealed class PeerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_member_of_release_d8eabb7_is_named_and_its_messages_are_not_read()
+    public async Task A_member_with_other_frames_is_named_and_its_messages_are_not_read()
     {
         var log = new RecordedLog();
         _streams.Answer(Others, () =>
@@ -98,7 +98,7 @@ public sealed class PeerTests : IAsyncLifetime
 
         await _streams.AskedAsync(Others);
         await _streams.AskedAsync(Others);
-        Assert.Equal((1, 0), (log.Count("it runs release d8eabb7"), _streams.ToldCount));
+        Assert.Equal((1, 0), (log.Count("its messages have a format"), _streams.ToldCount));
     }
 
     [Fact]

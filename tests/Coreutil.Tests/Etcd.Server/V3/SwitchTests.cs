@@ -1,4 +1,3 @@
-using Coreutil.Cluster.Access;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Fleet.Registry;
@@ -7,23 +6,14 @@ namespace Coreutil.Tests.Etcd.Server.V3;
 
 public sealed class SwitchTests : MemberWithV3
 {
-    [Theory]
-    [InlineData("object", """{"PublicIP":"10.0.0.2","x-instance":"1","x-revision":3}""", "the fleetd of machine m2 at 10.0.0.2 is too old")]
-    [InlineData("object", """{"PublicIP":"10.0.0.2","x-instance":"1"}""", "the fleetd of machine m2 at 10.0.0.2 is too old")]
-    [InlineData("x-lost", "{}", "the release of the lost machine m2 is unknown")]
-    public async Task The_switch_names_the_machine_that_it_would_break(string name, string value, string reason)
+    [Fact]
+    public async Task The_API_answers_only_after_the_switch()
     {
-        await Member.StartAsync(Member.Config with { FindV3Obstacle = V3Obstacles.Find });
-        await Member.SetAsync("/own/prefix/machines/upstream/object", """{"PublicIP":"10.0.0.1"}""");
-        await Member.SetAsync($"/own/prefix/machines/m2/{name}", value);
-
-        var refused = await Assert.ThrowsAsync<EtcdApiException>(() => Member.Members.EnableV3Async(Cancel));
-
-        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
+        await Member.StartAsync(Member.Config);
         Assert.Equal(RpcCode.Unimplemented, (await RefusalOfAsync(Client.GetAsync("/a"))).Code);
 
-        await Member.SetAsync("/own/prefix/machines/m2/object", """{"x-instance":"1","x-revision":4}""");
         await Member.Members.EnableV3Async(Cancel);
+
         Assert.Null(await Client.GetAsync("/a"));
     }
 
