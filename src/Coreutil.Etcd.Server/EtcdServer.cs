@@ -7,6 +7,7 @@ using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
+using Coreutil.Etcd.Server.Migrations;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;

@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Server.Migrations;
 using Coreutil.Etcd.Server.V2;
 using Microsoft.Extensions.Logging;
 
@@ -45,7 +46,7 @@ internal sealed partial class MemberAnnouncer(LocalMember member, ILogger log)
         }
 
         // The announcement is applied, so all entries of an earlier release are applied too.
-        var migration = AdminConfig.Migration(member.Store.View, member.Store.Format2Index, now);
+        var migration = AdminConfigKey.FindMigration(member.Store.View, member.Store.Format2Index, now);
         if (migration is not null && !await TryWriteAsync(migration, cancel))
         {
             return false;

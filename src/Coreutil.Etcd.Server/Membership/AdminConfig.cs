@@ -25,23 +25,6 @@ internal sealed record AdminConfig(int ActiveSize, double RemoveDelay, double Sy
     public static AdminConfig Of(StoreView view) =>
         view.Cluster.Find([Name])?.Value is { } stored ? Default.With(Encoding.UTF8.GetBytes(stored)) ?? Default : Default;
 
-    /// <summary>
-    /// The command that takes over the settings of release d8eabb7, which kept them in the key <c>/_etcd/config</c>. Null if there are
-    /// none. A key that was written later does not count, because any client may have written it.
-    /// </summary>
-    /// <param name="format2Index">The last index that release d8eabb7 has written.</param>
-    public static StoreCommand? Migration(StoreView view, ulong format2Index, DateTimeOffset now)
-    {
-        if (IsSet(view) || view.Keys.Find(["_etcd", "config"]) is not { Value: { } stored } key || key.ModifiedIndex > format2Index)
-        {
-            return null;
-        }
-
-        var settings = Default.With(Encoding.UTF8.GetBytes(stored)) ?? Default;
-        // Create, so that a slower member does not replace settings that were changed in the meantime.
-        return settings.ToCommand(now) with { Action = StoreAction.Create };
-    }
-
     public StoreCommand ToCommand(DateTimeOffset now) => new(StoreAction.Set, $"/{Name}", now) { Space = StoreSpace.Cluster, Value = ToJson() };
 
     /// <summary>These settings with the numbers of a JSON object, each within its limits. Anything else in it is ignored. Null if it is no JSON.</summary>

@@ -5,6 +5,7 @@ using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Server.Migrations;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
@@ -49,7 +50,7 @@ internal static partial class ForcedCluster
         machine.Store.Restore(machine.Store.View with { V3 = machine.Store.View.V3?.AfterRestore() });
 
         // The new log has no command of format 2, so the next start could not tell where the settings came from.
-        if (AdminConfig.Migration(machine.Store.View, machine.Format2Index, DateTimeOffset.UnixEpoch) is { } migration)
+        if (AdminConfigKey.FindMigration(machine.Store.View, machine.Format2Index, DateTimeOffset.UnixEpoch) is { } migration)
         {
             machine.Record(migration);
         }

@@ -1,6 +1,6 @@
 using Coreutil.Core.Files;
 
-namespace Coreutil.Etcd.Server.Startup;
+namespace Coreutil.Etcd.Server.Migrations;
 
 /// <summary>
 /// The quota without <c>--quota-backend-bytes</c>. The founders of an empty cluster give the keys a third of the memory. Any other store
