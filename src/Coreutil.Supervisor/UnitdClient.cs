@@ -26,11 +26,6 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
 
     private long _generation;
 
-    // True if the last states came from a unitd that reports no results of starts.
-    private bool _isOlder;
-
-    private WaitedStarts Waited => LazyInitializer.EnsureInitialized(ref field, () => new(CallAsync));
-
     private TimerStamps Stamps => TimerUnit.StampsIn(Path.GetDirectoryName(socketPath) ?? "");
 
     /// <summary>Starts unitd in its own session if none answers, and waits until it answers.</summary>
@@ -80,25 +75,19 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     public Task LoadAsync(string name, string normalisedText, CancellationToken cancel) =>
         DemandAsync(new UnitdRequest { Verb = "load", Names = [name], Text = normalisedText }, cancel);
 
-    public Task UnloadAsync(string name, CancellationToken cancel)
-    {
-        Waited.Forget(name);
-        return DemandAsync(new UnitdRequest { Verb = "unload", Names = [name] }, cancel);
-    }
+    public Task UnloadAsync(string name, CancellationToken cancel) =>
+        DemandAsync(new UnitdRequest { Verb = "unload", Names = [name] }, cancel);
 
     public Task ReloadAsync(CancellationToken cancel) => DemandAsync(new UnitdRequest { Verb = "daemon-reload" }, cancel);
 
     public Task StartAsync(string name, CancellationToken cancel) =>
-        _isOlder ? Waited.StartAsync(name, cancel) : DemandAsync(new UnitdRequest { Verb = "start", Names = [name] }, cancel);
+        DemandAsync(new UnitdRequest { Verb = "start", Names = [name] }, cancel);
 
     public Task ResetFailedAsync(string name, CancellationToken cancel) =>
         DemandAsync(new UnitdRequest { Verb = "reset-failed", Names = [name] }, cancel);
 
-    public Task StopAsync(string name, CancellationToken cancel)
-    {
-        Waited.Forget(name);
-        return DemandAsync(new UnitdRequest { Verb = "stop", Names = [name], IsForgettingStart = true }, cancel);
-    }
+    public Task StopAsync(string name, CancellationToken cancel) =>
+        DemandAsync(new UnitdRequest { Verb = "stop", Names = [name], IsForgettingStart = true }, cancel);
 
     public async Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel)
     {
@@ -107,18 +96,15 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
             return ImmutableDictionary<string, UnitState>.Empty;
         }
 
-        // These results are taken first, so that none of them is newer than its state.
-        var waited = names.ToLookup(name => name, Waited.ResultOf, StringComparer.Ordinal);
         var reply = await CallAsync(new UnitdRequest { Verb = "states", Names = names }, cancel);
         _generation = reply.Generation;
-        _isOlder = reply.Units.Any(row => row.LastStart is null);
         return reply.Units.ToImmutableDictionary(
             row => row.Name,
             row => new UnitState(row.LoadState, row.ActiveState, row.SubState).WithJob(row.Job) with
             {
                 Restarts = row.Restarts,
                 IsRestartClean = row.IsRestartClean,
-                LastStart = row.LastStart ?? waited[row.Name].FirstOrDefault(StartResult.Pending),
+                LastStart = row.LastStart ?? StartResult.Pending,
             },
             StringComparer.Ordinal);
     }
@@ -137,13 +123,11 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
 
     public void SetLastTrigger(string timer, DateTimeOffset time) => Stamps.Write(timer, time);
 
-    /// <summary>A unitd before 0.4.0 does not know the request.</summary>
     public async Task<UnitEnd> ReadEndAsync(string name, CancellationToken cancel) =>
         (await CallAsync(new UnitdRequest { Verb = "end", Names = [name] }, cancel)).End ?? UnitEnd.Unknown;
 
     public async Task<ImmutableArray<int>> ReadProcessesAsync(string name, CancellationToken cancel) =>
-        (await CallAsync(new UnitdRequest { Verb = "processes", Names = [name] }, cancel)).Processes
-        ?? throw new UnitdException("unitd is of an earlier release: run 'unitctl daemon-reexec' on its machine");
+        (await DemandAsync(new UnitdRequest { Verb = "processes", Names = [name] }, cancel)).Processes ?? [];
 
     public async Task<ImmutableDictionary<string, string>> ReadEnvironmentAsync(string service, CancellationToken cancel) =>
         (await CallAsync(new UnitdRequest { Verb = "environment", Names = [service] }, cancel)).Texts;
@@ -281,13 +265,10 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
         }
     }
 
-    private async Task DemandAsync(UnitdRequest request, CancellationToken cancel)
+    private async Task<UnitdReply> DemandAsync(UnitdRequest request, CancellationToken cancel)
     {
         var reply = await CallAsync(request, cancel);
-        if (reply.ExitCode != 0)
-        {
-            throw new UnitdException(reply.Error);
-        }
+        return reply.ExitCode == 0 ? reply : throw new UnitdException(reply.Error);
     }
 
     private async Task<NetworkStream> ConnectAsync(CancellationToken cancel)

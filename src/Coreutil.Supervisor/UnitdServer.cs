@@ -2,12 +2,13 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Guard;
 using Coreutil.Supervisor.Journal;
-using Coreutil.Supervisor.Legacy;
 using Coreutil.Supervisor.Loading;
+using Coreutil.Supervisor.Migrations;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
@@ -55,9 +56,7 @@ public sealed class UnitdServer : IDisposable
             StateDirectory.Protect(options.StateDirectory, rightsOfOthers: 0);
             StateDirectory.Protect(options.LoadedUnits, EverybodyReads);
             _lock = new FileStream(Path.Combine(options.StateDirectory, "lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-            var legacy = new LegacyState(options, time, log);
-            LegacyHandover.EndIfHandedOver(legacy);
-            options = options with { HasAbstractNotifySocket = legacy.Convert() };
+            new FirstRunFiles(options, time, log).Convert();
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException)
         {
@@ -210,7 +209,7 @@ public sealed class UnitdServer : IDisposable
         return Failed(await _supervisor.AskAsync(supervisor => supervisor.Leave(() =>
         {
             _guard.KeepDescriptor(GuardLink.ClientKey, (int)client.Handle);
-            GuardLink.EndForSuccessor();
+            LibC.Exit(GuardLink.Succession);
         })));
 
         static UnitdReply Failed(string reason) => new() { ExitCode = 1, Error = $"Failed to reexecute: {reason}" };

@@ -20,7 +20,7 @@ public static class ExecutorImage
     private const int FileSizeLimit = 1;
 
     /// <summary>True if the link, such as /proc/PID/exe, leads to an image. The link of a process of another user cannot be read.</summary>
-    internal static bool IsAt(string link) =>
+    private static bool IsAt(string link) =>
         FileStatus.Of(link) is not null && new FileInfo(link).LinkTarget == $"/memfd:{Executor.Name} (deleted)";
 
     /// <summary>Repeats this process's command in the image. Returns if there is none, if the host refuses it, or after a stop.</summary>

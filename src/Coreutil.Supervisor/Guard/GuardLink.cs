@@ -3,9 +3,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
-using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
-using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Processes;
 
@@ -157,21 +155,6 @@ public sealed class GuardLink
         }
 
         _kept.Clear();
-    }
-
-    /// <summary>
-    /// Ends this process so that the guard starts the program on disk. A guard that runs another program than this one may be of release
-    /// d8eabb7. That guard never follows an upgrade, and starts another unitd only after a signal has killed the previous one.
-    /// </summary>
-    public static void EndForSuccessor()
-    {
-        string guard = $"/proc/{ProcessIdentity.ParentOf(Environment.ProcessId)}/exe";
-        if (!ExecutorImage.IsAt(guard) && FileStatus.Of(guard)?.Inode != FileStatus.Of("/proc/self/exe")?.Inode)
-        {
-            LibC.Kill(Environment.ProcessId, Signals.Kill);
-        }
-
-        LibC.Exit(Succession);
     }
 
     public ProcessExit? TryTakeExit(ProcessIdentity process) => _exits.TryRemove(process, out var exit) ? exit : null;

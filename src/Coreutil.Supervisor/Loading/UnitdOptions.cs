@@ -65,11 +65,6 @@ public sealed record UnitdOptions
     /// <summary>The reason why the program on disk does not run instead of this one. Null if it runs.</summary>
     public string? Refusal { get; init; }
 
-    /// <summary>
-    /// True if services of release d8eabb7 still run. They send their notifications to an address in the abstract namespace.
-    /// </summary>
-    public bool HasAbstractNotifySocket { get; init; }
-
     public string SocketPath => Path.Combine(StateDirectory, SocketName);
 
     public const string SocketName = "unitd.sock";

@@ -43,16 +43,15 @@ internal sealed class NotifySocket : IDisposable
     private readonly byte[] _buffer = new byte[LongestMessage + 1];
 
     /// <param name="name">The name of the socket. Each supervisor on this host has its own.</param>
-    /// <param name="isAbstract">Binds in the abstract namespace, even if /run is writable.</param>
     /// <param name="kept">The socket of the previous supervisor, if the guard has kept it.</param>
     /// <param name="waitForRoom">Called before each message is taken, while no lock is held.</param>
     /// <param name="onMessage">Called for one message at a time, on any thread. The receiver must release the sender.</param>
     /// <exception cref="UnitdException">The address is in use.</exception>
-    public NotifySocket(string name, bool isAbstract, Socket? kept, Action waitForRoom, Action<Notification> onMessage)
+    public NotifySocket(string name, Socket? kept, Action waitForRoom, Action<Notification> onMessage)
     {
         _onMessage = onMessage;
         _stop = new(_poll);
-        _socket = kept ?? Bind(name, isAbstract);
+        _socket = kept ?? Bind(name);
         Address = _socket.LocalEndPoint!.ToString()!;
         _poll.Watch(Descriptor, isOnce: false);
         new Thread(() => Receive(waitForRoom)) { IsBackground = true, Name = "notify" }.Start();
@@ -100,13 +99,13 @@ internal sealed class NotifySocket : IDisposable
     /// Binds the socket below /run, as systemd does. If an ordinary user or a container cannot write there, the socket is in the abstract namespace. All
     /// containers of a network namespace share the abstract one, so another program may already use the name.
     /// </summary>
-    private static Socket Bind(string name, bool isAbstract)
+    private static Socket Bind(string name)
     {
         string path = $"/run/{name}/notify";
         var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         try
         {
-            if (!isAbstract && TryMakeDirectory(path))
+            if (TryMakeDirectory(path))
             {
                 File.Delete(path);
                 socket.Bind(new UnixDomainSocketEndPoint(path));

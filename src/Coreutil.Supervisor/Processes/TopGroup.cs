@@ -46,7 +46,7 @@ internal sealed class TopGroup(string directory)
             return "another program manages it";
         }
 
-        // Release caacb7b enabled controllers beside the processes. Without them the group is an ordinary one again.
+        // Controllers may be enabled beside the processes. Without them the group is an ordinary one again.
         Switch('-', controllers);
         if (Words("cgroup.procs").Contains(Invisible))
         {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using Coreutil.Core.CommandLine;
 using Coreutil.Supervisor.Jobs;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Properties;
@@ -26,7 +27,7 @@ internal sealed class UnitRequests(UnitSupervisor supervisor, TimeProvider time,
         switch (request.Verb)
         {
             case "ping":
-                return new UnitdReply { Text = IsStopping ? UnitdReply.Stopping : "" };
+                return new UnitdReply { Text = IsStopping ? UnitdReply.Stopping : "", Version = ProgramVersion.Current };
             case "monitor":
                 return new UnitdReply();
             case "load":

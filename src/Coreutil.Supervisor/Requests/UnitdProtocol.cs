@@ -74,8 +74,11 @@ public sealed record UnitdReply
 
     public UnitEnd? End { get; init; }
 
-    /// <summary>For <c>processes</c>. A unitd before 0.4.0 does not know that request.</summary>
+    /// <summary>For <c>processes</c>. Null in other replies.</summary>
     public ImmutableArray<int>? Processes { get; init; }
+
+    /// <summary>For <c>ping</c>: the version of unitd's program, if it tells it.</summary>
+    public string? Version { get; init; }
 
     public long Generation { get; init; }
 }

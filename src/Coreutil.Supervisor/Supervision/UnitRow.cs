@@ -18,16 +18,16 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
     /// <inheritdoc cref="UnitState.IsRestartClean"/>
     public bool IsRestartClean { get; init; }
 
-    /// <summary>Null in the answers of d8eabb7 and caacb7b.</summary>
+    /// <summary>Null only from a unitd that cannot hand its units over to this program.</summary>
     public StartResult? LastStart { get; init; }
 
     /// <summary>True if a condition has skipped the last start.</summary>
     public bool WasSkipped { get; init; }
 
-    /// <summary>Null for a unit without processes, and in the answers of d8eabb7 and caacb7b.</summary>
+    /// <summary>Null for a unit without processes.</summary>
     public LastRun? Run { get; init; }
 
-    /// <summary>Null unless the unit is a timer, and in the answers of d8eabb7 and caacb7b.</summary>
+    /// <summary>Null unless the unit is a timer.</summary>
     public TimerTimes? Timer { get; init; }
 
     /// <summary>Returns the row of a unit. If <paramref name="unit"/> is null, the row says that the name has no unit.</summary>

@@ -103,7 +103,7 @@ public sealed partial class UnitSupervisor : IDisposable
 
         // Notifications that services send while no supervisor runs wait in the socket for the next one.
         _notify = new NotifySocket(
-            options.Identity, options.HasAbstractNotifySocket, _guard?.TryTakeSocket(GuardLink.NotifyKey), _loop.WaitForRoom,
+            options.Identity, _guard?.TryTakeSocket(GuardLink.NotifyKey), _loop.WaitForRoom,
             message => Post(() => OnNotified(message)));
         _guard?.KeepDescriptor(GuardLink.NotifyKey, _notify.Descriptor);
         _host = new ServiceHost

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
 using System.Text.Json;
+using Coreutil.Core.CommandLine;
 using Coreutil.Supervisor;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.Requests;
@@ -72,42 +73,53 @@ public sealed class UnitdClientTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0, "", StartResult.Done)]
-    [InlineData(1, "A dependency job for a.service failed.", StartResult.Failed)]
-    public async Task An_older_unitd_tells_the_result_of_a_start_to_a_waiting_request(int code, string error, StartResult result)
+    [InlineData(null)]
+    [InlineData("99.0.0")]
+    public async Task A_unitd_of_another_version_executes_the_program_on_disk(string? version)
     {
-        var older = new UnitdReply { Units = [new("a.service", "loaded", "inactive", "dead", "A", Job: "start")] };
-        var asked = AnswerAsync(older);
-        await _client.ReadStatesAsync(["a.service"], Cancel);
-        await asked;
+        var asked = AnswerAsync(new() { Version = version }, States(StartResult.Pending), new(), new() { Version = ProgramVersion.Current });
 
-        // The start and the list of jobs have a connection each, in this order.
-        var starting = _client.StartAsync("a.service", Cancel);
-        await using var start = new NetworkStream(await _listener.AcceptAsync(Cancel), ownsSocket: true);
-        using var reader = new StreamReader(start);
-        Assert.True(JsonSerializer.Deserialize((await reader.ReadLineAsync(Cancel))!, UnitdJson.Default.UnitdRequest)!.IsWaiting);
-        await AnswerAsync(older);
-        await starting.Soon();
-        Assert.Equal(StartResult.Pending, await ReadAsync());
+        Assert.Null(await UpgradeAsync());
+        Assert.Equal(["ping", "states", "daemon-reexec", "ping"], (await asked.Soon()).Select(request => request.Verb));
+    }
 
-        var reply = new UnitdReply { ExitCode = code, Error = error };
-        await start.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(reply, UnitdJson.Default.UnitdReply), Cancel);
-        await start.WriteAsync("\n"u8.ToArray(), Cancel);
-        StartResult seen;
-        do
-        {
-            seen = await ReadAsync();
-        }
-        while (seen == StartResult.Pending);
-        Assert.Equal(result, seen);
+    [Theory]
+    [InlineData(true, "")]
+    [InlineData(false, UnitdReply.Stopping)]
+    public async Task A_unitd_is_left_alone_if_it_is_current_or_stops(bool isCurrent, string text)
+    {
+        var upgrading = UpgradeAsync();
+        await AnswerLastAsync(new UnitdReply { Version = isCurrent ? ProgramVersion.Current : null, Text = text });
 
-        async Task<StartResult> ReadAsync()
-        {
-            var answering = AnswerAsync(older);
-            var states = await _client.ReadStatesAsync(["a.service"], Cancel);
-            await answering;
-            return states["a.service"].LastStart;
-        }
+        Assert.Null(await upgrading);
+    }
+
+    [Fact]
+    public async Task A_unitd_that_cannot_hand_over_its_units_is_not_asked_to()
+    {
+        var upgrading = UpgradeAsync();
+        await AnswerLastAsync(new(), States(lastStart: null));
+
+        var refusal = await Assert.ThrowsAsync<UnitdException>(() => upgrading);
+        Assert.Contains($"'unitctl --state-dir {_directory} poweroff'", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_failed_upgrade_is_a_warning_with_its_reason()
+    {
+        var upgrading = UpgradeAsync();
+        await AnswerLastAsync(new(), States(StartResult.Pending), new() { ExitCode = 1, Error = "Failed to reexecute: no room" });
+
+        Assert.EndsWith("daemon-reexec' succeeds. Failed to reexecute: no room", await upgrading, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_upgrade_that_brings_the_same_version_again_is_a_warning()
+    {
+        var upgrading = UpgradeAsync();
+        await AnswerLastAsync(new(), States(StartResult.Pending), new(), new());
+
+        Assert.Contains("replace that file too", await upgrading, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -127,6 +139,18 @@ public sealed class UnitdClientTests : IDisposable
         var failure = await Assert.ThrowsAsync<UnitdException>(() => _client.ReloadAsync(Cancel));
 
         Assert.StartsWith("no unitd answers on ", failure.Message, StringComparison.Ordinal);
+    }
+
+    private static UnitdReply States(StartResult? lastStart) =>
+        new() { Units = [new("default.target", "loaded", "active", "active", "Default") { LastStart = lastStart }] };
+
+    private Task<string?> UpgradeAsync() => new UnitdUpgrade(_directory).TryAsync(Cancel).Soon();
+
+    /// <summary>Any further request fails.</summary>
+    private async Task AnswerLastAsync(params UnitdReply[] replies)
+    {
+        await AnswerAsync(replies).Soon();
+        _listener.Dispose();
     }
 
     /// <summary>Answers one connection for each reply. Returns the requests.</summary>

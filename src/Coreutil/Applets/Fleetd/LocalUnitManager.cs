@@ -37,7 +37,7 @@ internal static class LocalUnitManager
 
     public static UnitdClient Embedded(FleetConfig config) => new(Path.Combine(StateDirectoryOf(config), UnitdOptions.SocketName));
 
-    /// <summary>Starts unitd if it does not run yet. For systemd, it checks whether systemd answers.</summary>
+    /// <summary>Starts unitd, or upgrades the one that runs. For systemd, it checks whether systemd answers.</summary>
     /// <param name="context">The process.</param>
     /// <param name="config">The configuration of fleetd.</param>
     /// <param name="manager">The result of <see cref="Choose"/> or <see cref="Embedded"/>.</param>
@@ -70,6 +70,10 @@ internal static class LocalUnitManager
                 EtcdEndpoint = config.EtcdServers.FirstOrDefault(server => !UnixUrl.Is(server)) is { } server ? await ResolveAsync(server, cancel) : store,
             };
             await UnitdClient.EnsureRunningAsync(options, context.ExecutablePath, UnitdApplet.Declaration.Name, context.Time, cancel);
+            if (await new UnitdUpgrade(options.StateDirectory).TryAsync(cancel) is { } warning)
+            {
+                await context.Error.WriteLineAsync($"warning: {warning}");
+            }
         }
         catch (SystemdException unreachable)
         {

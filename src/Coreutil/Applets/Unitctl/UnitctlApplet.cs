@@ -49,7 +49,7 @@ internal static class UnitctlApplet
             InstallCommand.Create(session, "unmask", "Unmask one or more units", next: null),
             CallCommand.Create(session, "is-enabled", "Check whether unit files are enabled", ArgumentArity.OneOrMore),
             CallCommand.Create(session, "daemon-reload", "Reload unit files", ArgumentArity.Zero),
-            CallCommand.Create(session, "daemon-reexec", "Replace unitd by its program on disk; units go on", ArgumentArity.Zero),
+            ReexecCommand.Create(session),
             CreatePowerOff(session),
             JournalCommand.Create(session),
             MonitorCommand.Create(session),

@@ -8,14 +8,14 @@ using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
 using Coreutil.Supervisor.State;
 
-namespace Coreutil.Supervisor.Legacy;
+namespace Coreutil.Supervisor.Migrations;
 
 /// <summary>
-/// Converts the files in <c>run/</c> that release d8eabb7 has written in this boot. Without this, its running units would count as those of
+/// Converts the files in <c>run/</c> that release 0.1.0 has written in this boot. Without this, its running units would count as those of
 /// an earlier boot, and would start a second time. That release names a boot by the kernel's ID alone, and lists connections with their
 /// descriptors.
 /// </summary>
-internal sealed class LegacyState(UnitdOptions options, TimeProvider time, Action<string> log)
+internal sealed class FirstRunFiles(UnitdOptions options, TimeProvider time, Action<string> log)
 {
     private const double ClockTicksPerSecond = 100;
 
@@ -23,17 +23,12 @@ internal sealed class LegacyState(UnitdOptions options, TimeProvider time, Actio
 
     private string BootFile => Path.Combine(RunDirectory, "booted");
 
-    /// <summary>Writes a unit as release d8eabb7 does.</summary>
-    public void Save(JsonObject unit) => Write(Path.Combine(RunDirectory, $"{unit["Name"]}.json"), HostFacts.Boot, unit);
-
-    /// <summary>
-    /// Returns true if units of release d8eabb7 are still up. Each file is replaced in one step, so a crash here loses nothing.
-    /// </summary>
-    public bool Convert()
+    /// <summary>Replaces each file in one step, so a crash here loses nothing.</summary>
+    public void Convert()
     {
         if (!IsOfThisBoot(BootFile) || File.ReadAllText(BootFile) != HostFacts.Boot)
         {
-            return false;
+            return;
         }
 
         bool isAnyUp = false;
@@ -47,8 +42,6 @@ internal sealed class LegacyState(UnitdOptions options, TimeProvider time, Actio
         {
             new BootRecord(BootFile, options.Boot, log).Write(File.GetLastWriteTimeUtc(BootFile));
         }
-
-        return isAnyUp;
     }
 
     private static void Write(string path, string boot, JsonNode unit)
