@@ -19,8 +19,8 @@ internal static class MemberRefusal
         && ServerReason.Of(reply) is $"{OfTheServer} rpc not supported for learner" or $"{OfTheServer} not capable";
 
     /// <summary>
-    /// True for a failure that is reported before a write is proposed. After any other the write may happen. Upstream etcd and our
-    /// releases up to 0.5.0 tell it only by their words.
+    /// True for a failure that is reported before a write is proposed. After any other the write may happen. Upstream etcd tells it only
+    /// by its words.
     /// </summary>
     public static bool IsBeforeProposal(EtcdReply reply) => reply.IsNotApplied || HasAny(
         ServerReason.Of(reply) ?? "",
@@ -28,11 +28,6 @@ internal static class MemberRefusal
         "not supported for learner",
         "not capable",
         "too many requests",
-        "too many large requests",
-        "the store is full",
-        "no space left",
-        "no memory left",
-        "not all members read the format",
         "zero endpoints currently available");
 
     /// <summary>True for each refusal but a demand for a login, which the first copy of the request has met too.</summary>

@@ -28,7 +28,7 @@ internal sealed class MemberPorts
         var auth = new AuthStore(member.Store, config.PasswordCost, log);
         _access = new(auth, new Passwords(), !config.ProtectedKeys.IsEmpty);
         Corruption = new(member, config.CorruptionCheckInterval, log);
-        V3 = new(member, config, log);
+        V3 = new(member, log);
         var guard = new BrowserGuard(config);
         var protectedKeys = new ProtectedKeys(config.ProtectedKeys, _access);
         var watches = new WatchHandler(config.MaximumWatches, member.Store, watchers, metrics, draining);

@@ -1,4 +1,3 @@
-using Coreutil.Cluster.Access;
 using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
