@@ -97,7 +97,7 @@ public sealed class WorkerGrpcTests : Etcdctl3Bench
         Assert.Contains("has been removed", (await RefusalOfAsync(client.GetAsync("a"))).Message, StringComparison.Ordinal);
     }
 
-    // Without rules the peer port has only HTTP/1, like that of an earlier release.
+    // Without rules the peer port has only HTTP/1.
     [Fact]
     public async Task A_member_without_gRPC_for_workers_still_gets_the_other_requests()
     {
