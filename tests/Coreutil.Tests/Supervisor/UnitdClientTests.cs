@@ -77,7 +77,8 @@ public sealed class UnitdClientTests : IDisposable
     [InlineData("99.0.0")]
     public async Task A_unitd_of_another_version_executes_the_program_on_disk(string? version)
     {
-        var asked = AnswerAsync(new() { Version = version }, States(StartResult.Pending), new(), new() { Version = ProgramVersion.Current });
+        var current = new UnitdReply { Version = ProgramVersion.Current };
+        var asked = AnswerAsync(new() { Version = version }, States(StartResult.Pending), new(), current);
 
         Assert.Null(await UpgradeAsync());
         Assert.Equal(["ping", "states", "daemon-reexec", "ping"], (await asked.Soon()).Select(request => request.Verb));

@@ -38,11 +38,6 @@ internal static class ClusterHealthCommand
                 report.Add(await CheckAsync(client.Http, member, members, cancel));
             }
 
-            foreach (var doubted in report.Where(member => member.Doubt is not null))
-            {
-                await session.Context.Error.WriteLineAsync($"member {doubted.Member.IdText} was not fully checked: {doubted.Doubt}");
-            }
-
             bool isHealthy = IsHealthy(report, parsed.GetValue(session.Options.Strict));
             string text = Text(report, isHealthy, isTerminal: session.Context.OutTerminal is not null);
             session.Answer(parsed, session.Context.OutTerminal?.Report(text) ?? text, writer => Write(writer, report, isHealthy));
@@ -94,11 +89,7 @@ internal static class ClusterHealthCommand
                     failures.Add($"alarm of member {member.IdText}: {alarm}");
                 }
 
-                return new(member, report.IsHealthy ? Healthy : "unhealthy", url, failures.ToImmutable())
-                {
-                    Reason = report.Reason,
-                    Doubt = report.Doubt,
-                };
+                return new(member, report.IsHealthy ? Healthy : "unhealthy", url, failures.ToImmutable()) { Reason = report.Reason };
             }
             catch (Exception failure) when (!cancel.IsCancellationRequested && failure is HttpRequestException or IOException or OperationCanceledException or JsonException)
             {
@@ -161,7 +152,8 @@ internal static class ClusterHealthCommand
             writer.WriteString("url"u8, url);
             writer.WriteStrings("failures", failures);
             writer.WriteString("reason"u8, health.Reason ?? "");
-            writer.WriteString("doubt"u8, health.Doubt ?? "");
+            // Scripts may read this field. It is empty, because each member judges itself.
+            writer.WriteString("doubt"u8, "");
         });
     }
 
@@ -172,8 +164,5 @@ internal static class ClusterHealthCommand
     {
         /// <inheritdoc cref="HealthReport.Reason"/>
         public string? Reason { get; init; }
-
-        /// <inheritdoc cref="HealthReport.Doubt"/>
-        public string? Doubt { get; init; }
     }
 }
