@@ -21,6 +21,20 @@ public sealed class BinaryTests : IDisposable
         Assert.Contains("etcdctl", outcome.Output.Split('\n'));
     }
 
+    // The switch UseStrictValidation must reach the native compiler. The data ends with zeros, which our own check takes for padding.
+    [Fact]
+    public async Task Its_runtime_refuses_cut_gzip_data()
+    {
+        // A header, a stored block that announces 16 bytes, and four of these (RFC 1951 §3.2.4).
+        byte[] cut = Convert.FromHexString("1f8b0800000000000003" + "011000efff" + "00000000");
+        await File.WriteAllBytesAsync(_directory["cut"], cut, TestContext.Current.CancellationToken);
+
+        var outcome = await Published.RunAsync(Published.Binary, ["coreos-cloudinit", "--validate", "--from-file", _directory["cut"]]);
+
+        Assert.Equal(1, outcome.ExitCode);
+        Assert.Contains("the gzip data is cut off or damaged", outcome.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("", "/proc and /dev/null and /dev/urandom: mount proc on /proc, and a devtmpfs on /dev")]
     [InlineData("mkdir proc; mount -t proc proc proc", "/dev/null and /dev/urandom: mount a devtmpfs on /dev")]

@@ -45,8 +45,8 @@ internal sealed class DecompressedStream(Stream file, string compression) : Forw
 
     private Stream OpenDecoder() => compression switch
     {
-        "gz" => new GZipStream(file, CompressionMode.Decompress, leaveOpen: true),
         _ when file.Length == 0 => throw new EndOfStreamException(),
+        "gz" => new GZipStream(file, CompressionMode.Decompress, leaveOpen: true),
         "xz" => OpenXz(),
         "zst" => new DecompressionStream(file),
         "bz2" => BZip2Stream.Create(file, SharpMode.Decompress, decompressConcatenated: false, leaveOpen: true),

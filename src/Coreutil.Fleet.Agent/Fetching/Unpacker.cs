@@ -46,7 +46,7 @@ internal static class Unpacker
 
                 break;
             default:
-                using (var content = new DecompressedStream(format == "gz" ? new WholeGzipInput(file) : file, format))
+                using (var content = new DecompressedStream(file, format))
                 {
                     tree.AddProgram(item, WithoutEnding(item.FileName, $".{format}"), content);
                 }

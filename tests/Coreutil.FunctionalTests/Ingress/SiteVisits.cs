@@ -53,10 +53,19 @@ internal static class SiteVisits
     private static string Decompress(RawMessage response)
     {
         var packed = new MemoryStream(Encoding.Latin1.GetBytes(response.Body));
-        Stream plain = response.ValuesOf("content-encoding") is ["gzip"]
+        using Stream unpacking = response.ValuesOf("content-encoding") is ["gzip"]
             ? new GZipStream(packed, CompressionMode.Decompress)
             : new BrotliStream(packed, CompressionMode.Decompress);
-        using var reader = new StreamReader(plain, Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
-        return reader.ReadToEnd();
+        using var plain = new MemoryStream();
+        try
+        {
+            unpacking.CopyTo(plain);
+        }
+        catch (InvalidDataException) when (!response.IsComplete)
+        {
+            // The runtime refuses cut data, but the start of a response that broke off is judged too.
+        }
+
+        return Encoding.Latin1.GetString(plain.ToArray());
     }
 }

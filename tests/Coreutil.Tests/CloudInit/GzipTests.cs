@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text;
 using Coreutil.CloudInit;
 
@@ -13,11 +14,22 @@ public sealed class GzipTests
         Enumerable.Range(1, _packed.Length - 1),
         length => Assert.Throws<InvalidDataException>(() => Gzip.Check(_packed[..length], SizeBudget.Limit)));
 
+    // Each program gets the switch from Directory.Build.props, and no code of ours looks for the end.
+    [Fact]
+    public void The_runtime_itself_refuses_cut_data()
+    {
+        using var unpacking = new GZipStream(new MemoryStream(_packed[..^1]), CompressionMode.Decompress);
+
+        Assert.Throws<InvalidDataException>(() => unpacking.CopyTo(Stream.Null));
+    }
+
     [Fact]
     public void All_members_are_read_and_a_cut_one_is_refused()
     {
         Assert.Equal([.. _content, .. _content], Gzip.Check([.. _packed, .. _packed], SizeBudget.Limit)?.Unpack() ?? []);
-        Assert.Throws<InvalidDataException>(() => Gzip.Check([.. _packed, .. _packed[..^9]], SizeBudget.Limit));
+        Assert.All(
+            Enumerable.Range(1, _packed.Length - 1),
+            length => Assert.Throws<InvalidDataException>(() => Gzip.Check([.. _packed, .. _packed[..length]], SizeBudget.Limit)));
     }
 
     [Fact]
