@@ -1,3 +1,5 @@
+using Google.Protobuf;
+
 namespace Coreutil.Etcd.Server.Import;
 
 /// <summary>
@@ -6,8 +8,8 @@ namespace Coreutil.Etcd.Server.Import;
 /// </summary>
 internal sealed class ProtoMessage
 {
-    private const int NumberType = 0;
-    private const int BytesType = 2;
+    /// <summary>The most bytes that the tag of a field and its number or length take.</summary>
+    private const int LongestHead = 15;
 
     private readonly List<(ulong Field, ulong? Number, ReadOnlyMemory<byte> Bytes)> _fields = [];
 
@@ -46,52 +48,39 @@ internal sealed class ProtoMessage
     private static ProtoMessage? Read(ReadOnlyMemory<byte> bytes)
     {
         var message = new ProtoMessage();
-        int offset = 0;
-        while (offset < bytes.Length)
+        try
         {
-            if (ReadNumber(bytes.Span, ref offset) is not { } tag || ReadNumber(bytes.Span, ref offset) is not { } number)
+            while (message._length < (ulong)bytes.Length)
             {
-                return null;
+                message._length += message.AddField(bytes[(int)message._length..]);
             }
 
-            if ((tag & 7) == NumberType)
-            {
-                message._fields.Add((tag >> 3, number, default));
-                continue;
-            }
-
-            if ((tag & 7) != BytesType || number > int.MaxValue)
-            {
-                return null;
-            }
-
-            if ((int)number > bytes.Length - offset)
-            {
-                message._length = (ulong)offset + number;
-                return message;
-            }
-
-            message._fields.Add((tag >> 3, null, bytes.Slice(offset, (int)number)));
-            offset += (int)number;
+            return message;
         }
-
-        message._length = (ulong)offset;
-        return message;
+        catch (Exception malformed) when (malformed is InvalidProtocolBufferException or InvalidDataException)
+        {
+            return null;
+        }
     }
 
-    private static ulong? ReadNumber(ReadOnlySpan<byte> bytes, ref int offset)
+    /// <summary>Returns the length that the field announces. The library gets only its head, because it would copy a whole store.</summary>
+    private ulong AddField(ReadOnlyMemory<byte> rest)
     {
-        ulong number = 0;
-        for (int shift = 0; shift < 64 && offset < bytes.Length; shift += 7)
+        using var head = new CodedInputStream(rest[..Math.Min(rest.Length, LongestHead)].ToArray());
+        uint tag = head.ReadTag();
+        ulong number = head.ReadUInt64();
+        ulong field = (ulong)WireFormat.GetTagFieldNumber(tag);
+        var content = rest[(int)head.Position..];
+        switch (WireFormat.GetTagWireType(tag))
         {
-            byte next = bytes[offset++];
-            number |= (ulong)(next & 0x7F) << shift;
-            if (next < 0x80)
-            {
-                return number;
-            }
+            case WireFormat.WireType.Varint:
+                _fields.Add((field, number, default));
+                return (ulong)head.Position;
+            case WireFormat.WireType.LengthDelimited when number <= int.MaxValue:
+                _fields.Add((field, null, content[..Math.Min(content.Length, (int)number)]));
+                return (ulong)head.Position + number;
+            default:
+                throw new InvalidDataException("a field is neither a number nor a byte string");
         }
-
-        return null;
     }
 }
