@@ -4,7 +4,9 @@ using Coreutil.Confd.Settings;
 using Coreutil.Core.CommandLine;
 using Tomlyn;
 using Tomlyn.Model;
+using Tomlyn.Parsing;
 using Tomlyn.Serialization;
+using Tomlyn.Syntax;
 
 namespace Coreutil.Confd.Resources;
 
@@ -17,7 +19,7 @@ internal sealed partial class TomlDocument
     /// <summary>What a byte that is no UTF-8 has become.</summary>
     private const char LostCharacter = '\uFFFD';
 
-    /// <summary>The library does not keep the positions of values, so the lines are found in the text.</summary>
+    /// <summary>The library's tables do not keep the positions of values, so the lines come from its syntax tree.</summary>
     private readonly Dictionary<string, int> _lines = new(StringComparer.OrdinalIgnoreCase);
     private readonly List<Finding> _repetitions = [];
 
@@ -26,7 +28,15 @@ internal sealed partial class TomlDocument
     {
         Path = path;
         Root = Parse(path, text);
-        FindLines(text);
+        var syntax = SyntaxParser.Parse(Readable(text), path, validate: false);
+        RefuseLostCharacters(syntax, text);
+        AddKeys(Top, syntax.KeyValues);
+        foreach (var table in syntax.Tables)
+        {
+            string name = NameOf(table.Name);
+            _lines.TryAdd($"{Top}\n{name}", table.Span.Start.Line + 1);
+            AddKeys(name, table.Items);
+        }
     }
 
     public string Path { get; }
@@ -41,8 +51,7 @@ internal sealed partial class TomlDocument
     {
         try
         {
-            // The library refuses this character even in a comment.
-            return TomlSerializer.Deserialize(text.Replace(LostCharacter, '?'), TomlTables.Default.TomlTable) ?? [];
+            return TomlSerializer.Deserialize(Readable(text), TomlTables.Default.TomlTable) ?? [];
         }
         catch (TomlException malformed)
         {
@@ -101,57 +110,41 @@ internal sealed partial class TomlDocument
         return $"{path}: {WithoutLibraryNames(text.Split('\n')[0])}";
     }
 
-    /// <summary>The text is valid TOML, so outside of strings and comments a line begins with a header, a key or an item.</summary>
-    private void FindLines(string text)
+    /// <summary>The library refuses a lost character even in a comment.</summary>
+    private static string Readable(string text) => text.Replace(LostCharacter, '?');
+
+    private static string NameOf(KeySyntax? key) =>
+        key is null ? "" : string.Join('.', key.DotKeys.Select(dotted => dotted.Key).Prepend(key.Key).Select(TextOf));
+
+    private static string? TextOf(BareKeyOrStringValueSyntax? part) =>
+        part is BareKeySyntax bare ? bare.Key?.Text : (part as StringValueSyntax)?.Value;
+
+    /// <summary>A string with a lost character would be a wrong value.</summary>
+    private void RefuseLostCharacters(DocumentSyntax syntax, string text)
     {
-        string bare = StringOrComment().Replace(text, found => WithoutContent(found, text));
-        string table = Top;
-        int number = 0;
-        foreach (string line in bare.Split('\n'))
+        foreach (var span in syntax.Descendants().OfType<StringValueSyntax>().Select(value => value.Span))
         {
-            number++;
-            if (HeaderOfLine().Match(line) is { Success: true } header)
+            if (text.IndexOf(LostCharacter, span.Offset, span.Length) is >= 0 and var lost)
             {
-                table = header.Groups[1].Value;
-                _lines.TryAdd($"{Top}\n{table}", number);
+                int line = text.AsSpan(0, lost).Count('\n') + 1;
+                throw new ConfdException($"{Path}:{line}: this value is not UTF-8: save the file as UTF-8");
             }
-            else if (KeyOfLine().Match(line) is { Success: true } assignment)
+        }
+    }
+
+    private void AddKeys(string table, IEnumerable<KeyValueSyntax> pairs)
+    {
+        foreach (var pair in pairs)
+        {
+            string key = NameOf(pair.Key);
+            int line = pair.Span.Start.Line + 1;
+            if (!_lines.TryAdd($"{table}\n{key}", line))
             {
-                AddKey(table, assignment.Groups[1].Value, number);
+                string text = $"{Subject(table, key)} occurs again in line {line}, and only one value counts";
+                _repetitions.Add(new Finding(text) { MayBeHarmless = true });
             }
         }
     }
-
-    /// <summary>Keeps only the line ends of a string or comment. A string with a lost character would be a wrong value.</summary>
-    private string WithoutContent(Match found, string text)
-    {
-        if (found.ValueSpan[0] != '#' && found.ValueSpan.IndexOf(LostCharacter) is >= 0 and var lost)
-        {
-            int line = text.AsSpan(0, found.Index + lost).Count('\n') + 1;
-            throw new ConfdException($"{Path}:{line}: this value is not UTF-8: save the file as UTF-8");
-        }
-
-        return found.Groups["quotedKey"].Success ? found.Value : new string('\n', found.ValueSpan.Count('\n'));
-    }
-
-    private void AddKey(string table, string key, int line)
-    {
-        if (!_lines.TryAdd($"{table}\n{key}", line))
-        {
-            string text = $"{Subject(table, key)} occurs again in line {line}, and only one value counts";
-            _repetitions.Add(new Finding(text) { MayBeHarmless = true });
-        }
-    }
-
-    [GeneratedRegex(""""(?<quotedKey>["'][\w-]+["'][ \t]*=)|"""(?>\\.|[^\\])*?"{3,5}|'''.*?'{3,5}|"(?>\\.|[^"\\])*"|'[^']*'|#[^\n]*"""",
-        RegexOptions.Singleline)]
-    private static partial Regex StringOrComment();
-
-    [GeneratedRegex(@"^\s*\[+\s*([\w.-]+)\s*\]+\s*$")]
-    private static partial Regex HeaderOfLine();
-
-    [GeneratedRegex("""^\s*["']?([\w-]+)["']?\s*=""")]
-    private static partial Regex KeyOfLine();
 
     [GeneratedRegex(@"^\s*(password|auth.token|secret.id|user.id)\s*=", RegexOptions.IgnoreCase)]
     private static partial Regex LineWithSecret();

@@ -243,7 +243,7 @@ public sealed class ConfdCallFormTests : IDisposable
 
         using var line = JsonDocument.Parse(error);
         Assert.Equal("WARN", line.RootElement.GetProperty("level").GetString());
-        Assert.Equal($"{_workshop["conf.d/a.toml"]}: unknown key \"", line.RootElement.GetProperty("msg").GetString());
+        Assert.Equal($"{_workshop["conf.d/a.toml"]}: unknown key \" in line 5", line.RootElement.GetProperty("msg").GetString());
     }
 
     [Fact]
