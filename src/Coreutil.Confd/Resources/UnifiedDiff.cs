@@ -1,14 +1,13 @@
 using System.Globalization;
 using System.Text;
+using DiffPlex;
+using DiffPlex.Chunkers;
 
 namespace Coreutil.Confd.Resources;
 
-/// <summary>Creates the output of <c>diff -u</c> for two texts, with Myers' greedy algorithm.</summary>
+/// <summary>Creates the output of <c>diff -u</c> for two texts. DiffPlex finds the changes, but its own output has another form.</summary>
 internal static class UnifiedDiff
 {
-    /// <summary>The maximum number of different lines. Beyond it the texts have little in common, and the search would be slow.</summary>
-    private const int MostSteps = 500;
-
     private enum Edit
     {
         Same,
@@ -19,9 +18,7 @@ internal static class UnifiedDiff
     /// <summary>Returns the diff, or an empty text if the texts are equal.</summary>
     public static string Create(string oldName, string oldText, string newName, string newText, int contextLines = 3)
     {
-        string[] before = Lines(oldText);
-        string[] after = Lines(newText);
-        var edits = Edits(before, after);
+        var edits = Edits(oldText, newText);
         if (edits.TrueForAll(edit => edit.Kind == Edit.Same))
         {
             return "";
@@ -59,61 +56,25 @@ internal static class UnifiedDiff
         return [.. lines];
     }
 
-    /// <summary>Finds the shortest list of edits. After d steps, each diagonal stores how far it reaches. The edits are then read backwards.</summary>
-    private static List<(Edit Kind, string Line)> Edits(string[] before, string[] after)
+    private static List<(Edit Kind, string Line)> Edits(string oldText, string newText)
     {
-        int most = before.Length + after.Length;
-        int[] reach = new int[(2 * most) + 2];
-        var history = new List<int[]>();
-        for (int d = 0; d <= Math.Min(most, MostSteps); d++)
+        var lineByLine = new CustomFunctionChunker(Lines);
+        var diff = Differ.Instance.CreateDiffs(oldText, newText, ignoreWhiteSpace: false, ignoreCase: false, lineByLine);
+        var edits = new List<(Edit Kind, string Line)>();
+        int next = 0;
+        foreach (var block in diff.DiffBlocks)
         {
-            history.Add((int[])reach.Clone());
-            for (int k = -d; k <= d; k += 2)
-            {
-                bool isDown = k == -d || (k != d && reach[most + k - 1] < reach[most + k + 1]);
-                int x = isDown ? reach[most + k + 1] : reach[most + k - 1] + 1;
-                while (x < before.Length && x - k < after.Length && before[x] == after[x - k])
-                {
-                    x++;
-                }
-
-                reach[most + k] = x;
-                if (x >= before.Length && x - k >= after.Length)
-                {
-                    return WayBack(before, after, history, most);
-                }
-            }
+            Add(Edit.Same, diff.PiecesOld, next, block.DeleteStartA - next);
+            Add(Edit.Remove, diff.PiecesOld, block.DeleteStartA, block.DeleteCountA);
+            Add(Edit.Add, diff.PiecesNew, block.InsertStartB, block.InsertCountB);
+            next = block.DeleteStartA + block.DeleteCountA;
         }
 
-        return [.. before.Select(line => (Edit.Remove, line)), .. after.Select(line => (Edit.Add, line))];
-    }
-
-    private static List<(Edit Kind, string Line)> WayBack(string[] before, string[] after, List<int[]> history, int most)
-    {
-        var edits = new List<(Edit, string)>();
-        int x = before.Length;
-        int y = after.Length;
-        for (int d = history.Count - 1; d >= 0; d--)
-        {
-            int[] reach = history[d];
-            int k = x - y;
-            bool isDown = k == -d || (k != d && reach[most + k - 1] < reach[most + k + 1]);
-            int fromX = d == 0 ? 0 : isDown ? reach[most + k + 1] : reach[most + k - 1];
-            int fromY = d == 0 ? 0 : fromX - (isDown ? k + 1 : k - 1);
-            while (x > fromX && y > fromY)
-            {
-                edits.Add((Edit.Same, before[--x]));
-                y--;
-            }
-
-            if (d > 0)
-            {
-                edits.Add(isDown ? (Edit.Add, after[--y]) : (Edit.Remove, before[--x]));
-            }
-        }
-
-        edits.Reverse();
+        Add(Edit.Same, diff.PiecesOld, next, diff.PiecesOld.Count - next);
         return edits;
+
+        void Add(Edit kind, IReadOnlyList<string> lines, int start, int count) =>
+            edits.AddRange(lines.Skip(start).Take(count).Select(line => (kind, line)));
     }
 
     /// <summary>Returns the ranges of edits with their context. Adjacent ranges are merged.</summary>

@@ -9,6 +9,8 @@ public sealed class UnifiedDiffTests
     [InlineData("a\nb\nc\n", "a\nB\nc\n", "@@ -1,3 +1,3 @@\n a\n-b\n+B\n c\n")]
     [InlineData("", "a\n", "@@ -0,0 +1 @@\n+a\n")]
     [InlineData("a\n", "", "@@ -1 +0,0 @@\n-a\n")]
+    [InlineData("a\rb\nc\n", "a\rb\nc\r\n", "@@ -1,2 +1,2 @@\n a\rb\n-c\n+c\r\n")]
+    [InlineData("a\n", " a\n", "@@ -1 +1 @@\n-a\n+ a\n")]
     [InlineData("a", "a\n", "@@ -1 +1 @@\n-a\n\\ No newline at end of file\n+a\n")]
     [InlineData("1\n2\n3\n4\n5\n6\n7\n8\n9\n", "1\n2\n3\n4\nX\n5\n6\n7\n8\n9\n", "@@ -2,6 +2,7 @@\n 2\n 3\n 4\n+X\n 5\n 6\n 7\n")]
     public void A_hunk_shows_the_change_with_three_lines_around(string before, string after, string expected) =>
