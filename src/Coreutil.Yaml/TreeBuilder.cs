@@ -1,3 +1,6 @@
+using SharpYaml;
+using SharpYaml.Events;
+
 namespace Coreutil.Yaml;
 
 /// <summary>Builds documents from the events of a parser. Its limits let a caller walk each tree by recursion, in bounded time.</summary>
@@ -5,7 +8,7 @@ namespace Coreutil.Yaml;
 internal sealed class TreeBuilder(int mostValues)
 {
     private readonly Dictionary<string, YamlNode> _anchors = new(StringComparer.Ordinal);
-    private readonly Stack<(YamlEvent Start, List<YamlNode> Children)> _open = new();
+    private readonly Stack<(NodeEvent Start, List<YamlNode> Children)> _open = new();
     private YamlNode? _root;
     private int _written;
     private long _visited;
@@ -13,26 +16,35 @@ internal sealed class TreeBuilder(int mostValues)
     /// <summary>The documents that are complete.</summary>
     public List<YamlNode> Documents { get; } = [];
 
+    public ParsingEvent? Last { get; private set; }
+
+    /// <summary>Where the innermost collection begins, if it is in brackets.</summary>
+    public YamlPlace? OpenBracket =>
+        _open.TryPeek(out var open) && open.Start is SequenceStart { Style: YamlStyle.Flow } or MappingStart { Style: YamlStyle.Flow }
+            ? YamlPlace.Of(open.Start.Start)
+            : null;
+
     /// <exception cref="YamlShapeException">The values are past a limit, or an alias has no anchor.</exception>
-    public void Add(YamlEvent next)
+    public void Add(ParsingEvent next)
     {
+        Last = next;
+        var place = YamlPlace.Of(next.Start);
         switch (next)
         {
-            case { Scalar: { } scalar }:
-                scalar.Anchor = next.Anchor;
-                Attach(scalar, next.Anchor);
+            case Scalar scalar:
+                Attach(ToNode(scalar, place), scalar.Anchor);
                 break;
-            case { Kind: YamlEventKind.Alias, Anchor: { } name }:
-                Attach(_anchors.GetValueOrDefault(name) ?? new YamlNode.EarlyAlias(next.Place, name), anchor: null);
+            case AnchorAlias alias:
+                Attach(_anchors.GetValueOrDefault(alias.Value) ?? new YamlNode.EarlyAlias(place, alias.Value), anchor: null);
                 break;
-            case { Kind: YamlEventKind.SequenceStart or YamlEventKind.MappingStart }:
-                CheckDepth(_open.Count + 1, next.Place);
-                _open.Push((next, []));
+            case NodeEvent collection:
+                CheckDepth(_open.Count + 1, place);
+                _open.Push((collection, []));
                 break;
-            case { Kind: YamlEventKind.CollectionEnd }:
+            case SequenceEnd or MappingEnd:
                 Close();
                 break;
-            case { Kind: YamlEventKind.DocumentEnd } when _root is not null:
+            case DocumentEnd when _root is not null:
                 Documents.Add(Resolve(_root, depth: 1));
                 _root = null;
                 _anchors.Clear();
@@ -40,12 +52,24 @@ internal sealed class TreeBuilder(int mostValues)
         }
     }
 
+    private static YamlNode.Scalar ToNode(Scalar scalar, YamlPlace place)
+    {
+        // SharpYaml adds a zero character to a block whose last line has no newline. A block has no escapes, so it has no other zero.
+        bool isBlock = scalar.Style is ScalarStyle.Literal or ScalarStyle.Folded;
+        string value = isBlock ? scalar.Value.TrimEnd('\0') : scalar.Value;
+        return new(place, value, scalar.Style == ScalarStyle.Plain, string.IsNullOrEmpty(scalar.Tag) ? null : scalar.Tag)
+        {
+            SpansLines = scalar.End.Line > scalar.Start.Line,
+            Anchor = scalar.Anchor,
+        };
+    }
+
     private void Close()
     {
         var (start, children) = _open.Pop();
-        YamlNode collection = start.Kind == YamlEventKind.SequenceStart
-            ? new YamlNode.Sequence(start.Place, [.. children])
-            : new YamlNode.Mapping(start.Place, [.. children]);
+        YamlNode collection = start is SequenceStart
+            ? new YamlNode.Sequence(YamlPlace.Of(start.Start), [.. children])
+            : new YamlNode.Mapping(YamlPlace.Of(start.Start), [.. children]);
         Attach(collection, start.Anchor);
     }
 
@@ -105,4 +129,10 @@ internal sealed class TreeBuilder(int mostValues)
             throw new YamlShapeException(place, $"the values are nested deeper than {YamlDocuments.MostLevels} levels");
         }
     }
+}
+
+/// <summary>The syntax is right, but the values are past a limit or an alias has no anchor.</summary>
+internal sealed class YamlShapeException(YamlPlace place, string message) : Exception(message)
+{
+    public YamlPlace Place => place;
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using SharpYaml;
 
 namespace Coreutil.Yaml;
 
@@ -16,55 +17,44 @@ public sealed record YamlDocuments(ImmutableArray<YamlNode> Roots, YamlFault? Fa
     public const int MostRepeatedValues = 1_000_000;
 
     /// <summary>
-    /// Reads a text by the rules of YAML 1.2 or, if it breaks these, by the rules of the upstream programs. Neither includes the other:
-    /// only YAML 1.2 has <c>?</c> in a URL inside brackets, and only upstream takes a quoted text that is wrapped without indentation.
+    /// Reads a text by the rules of libyaml, of which both SharpYaml and the library of the upstream programs are ports. Unlike YAML 1.2,
+    /// they accept any indentation inside quotes and brackets, and no <c>?</c> in a bare text inside brackets.
     /// </summary>
     /// <param name="mostValues">The most keys and values that the text may write out. Each takes about 100 bytes of memory.</param>
     public static YamlDocuments Parse(string text, int mostValues)
     {
-        // Both parsers take a zero character for the end of a value, and would drop what follows it.
+        // The parser takes a zero character for the end of a value, and would drop what follows it.
         if (text.IndexOf('\0', StringComparison.Ordinal) is >= 0 and var zero)
         {
-            var before = text.AsSpan(0, zero);
-            var place = new YamlPlace(before.Count('\n') + 1, zero - before.LastIndexOf('\n'));
-            return new([], new(place, "this line has a zero byte, so the file is damaged or is no text"));
+            const string Message = "this line has a zero byte, so the file is damaged or is not UTF-8: save it as UTF-8";
+            return new([], new(SyntaxFault.PlaceAt(text, zero), Message));
         }
 
-        var (strict, strictError) = Build(StrictParser.Read(text), mostValues);
-        if (strictError is null)
-        {
-            return strict;
-        }
-
-        var (lenient, lenientError) = Build(LenientParser.Read(text), mostValues);
-        if (lenientError is null)
-        {
-            return lenient;
-        }
-
-        var longer = lenient.Roots.Length > strict.Roots.Length ? lenient : strict;
-        return longer with { Fault = SyntaxFault.Explain(text, strictError, lenientError) };
-    }
-
-    private static (YamlDocuments Documents, YamlSyntaxException? Error) Build(IEnumerable<YamlEvent> events, int mostValues)
-    {
+        // TreeBuilder limits the depth, because it also counts the values behind aliases.
+        var parser = Parser.CreateParser(new StringReader(text), maxDepth: int.MaxValue);
         var builder = new TreeBuilder(mostValues);
+        YamlFault? fault = null;
         try
         {
-            foreach (var next in events)
+            while (parser.MoveNext() && parser.Current is { } next)
             {
                 builder.Add(next);
             }
-
-            return (new([.. builder.Documents], Fault: null), null);
         }
         catch (YamlShapeException refused)
         {
-            return (new([.. builder.Documents], new(refused.Place, refused.Message)), null);
+            fault = new(refused.Place, refused.Message);
         }
-        catch (YamlSyntaxException malformed)
+        catch (YamlException malformed)
         {
-            return (new([.. builder.Documents], Fault: null), malformed);
+            fault = SyntaxFault.Explain(text, malformed, builder);
         }
+        catch (Exception unreadable) when (unreadable is InvalidOperationException or ArgumentException)
+        {
+            var place = YamlPlace.Of(builder.Last?.End ?? Mark.Empty);
+            fault = new(place, "the text after this place is no YAML: check its brackets and escapes");
+        }
+
+        return new([.. builder.Documents], fault);
     }
 }

@@ -1,7 +1,12 @@
+using SharpYaml;
+
 namespace Coreutil.Yaml;
 
 /// <summary>A place in a text. Lines and columns count from 1.</summary>
-public readonly record struct YamlPlace(int Line, int Column);
+public readonly record struct YamlPlace(int Line, int Column)
+{
+    internal static YamlPlace Of(Mark mark) => new(mark.Line + 1, mark.Column + 1);
+}
 
 /// <summary>A value of a YAML document. An alias is the same object as its anchor, so it has the place of the anchor.</summary>
 public abstract class YamlNode
@@ -29,7 +34,7 @@ public abstract class YamlNode
         public bool SpansLines { get; init; }
 
         /// <summary>The name that <c>&amp;name</c> gives to the value. Null if none is written.</summary>
-        public string? Anchor { get; internal set; }
+        public string? Anchor { get; init; }
     }
 
     public sealed class Sequence(YamlPlace place, YamlNode[] items) : YamlNode(place)

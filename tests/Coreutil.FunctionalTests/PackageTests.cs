@@ -131,7 +131,7 @@ public sealed class PackageTests : IDisposable
 
         var names = (await Published.ShellAsync($"jq -r '.components[] | select(.version | test(\"^[0-9]\")) | .name' {sbom}")).Split('\n').ToHashSet();
 
-        Assert.Superset(new HashSet<string> { "glibc", "openssl", "YamlDotNet", "Microsoft.NETCore.App.Runtime.linux-x64" }, names);
+        Assert.Superset(new HashSet<string> { "glibc", "openssl", "SharpYaml", "Microsoft.NETCore.App.Runtime.linux-x64" }, names);
         Assert.Equal(await Published.ShellAsync("sha256sum out/coreutil | cut -d' ' -f1"), await Published.ShellAsync($"jq -r '.metadata.component.hashes[0].content' {sbom}"));
     }
 

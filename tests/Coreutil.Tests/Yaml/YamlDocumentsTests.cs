@@ -16,9 +16,13 @@ public sealed class YamlDocumentsTests
     public void Forms_that_only_libyaml_allows_are_read(string text, string expected) => Assert.Equal(expected, Show(text));
 
     [Theory]
-    [InlineData("k: [http://a:80/?b=c]\n", "{k=[http://a:80/?b=c]}")]
-    [InlineData("a: &x.y 1\nb: *x.y\n", "{a=1 b=1}")]
-    public void Forms_that_only_yaml_1_2_allows_are_read(string text, string expected) => Assert.Equal(expected, Show(text));
+    [InlineData("test: [CMD, curl, -f, http://localhost:80/]\n", "{test=[CMD curl -f http://localhost:80/]}")]
+    [InlineData("k: {url: 'http://a/?b', ports: [80:80]}\nurl: http://a/?b\n", "{k={url=http://a/?b ports=[80:80]} url=http://a/?b}")]
+    [InlineData("x: &a-b_1\n  k: 1\ny:\n  <<: *a-b_1\n", "{x={k=1} y={<<={k=1}}}")]
+    [InlineData("a:\t1\t# note\nb: |\n  x\n  \ty\n", "{a=1 b=x\n\ty\n}")]
+    [InlineData("{\n\t\"a\":1,\n\t\"b\": [\"x\\/\\ud83d\\ude00\"]\n}\n", "{a=1 b=[x/😀]}")]
+    [InlineData("a: |\r\n  x\r\nb: 1\r\n", "{a=x\n b=1}")]
+    public void The_usual_forms_are_read(string text, string expected) => Assert.Equal(expected, Show(text));
 
     [Fact]
     public void Repeated_keys_merge_keys_and_all_documents_reach_the_caller() =>
@@ -30,7 +34,7 @@ public sealed class YamlDocumentsTests
     [Theory]
     [InlineData("", 1)]
     [InlineData(Wrapped, 4)]
-    public void Both_parsers_give_places_tags_and_styles_alike(string before, int line)
+    public void A_value_has_its_place_tag_and_style(string before, int line)
     {
         var root = Assert.IsType<YamlNode.Mapping>(Assert.Single(Parse(before + "c: !!binary 'eA=='\n").Roots));
         var (key, value) = root.Entries.Last();
@@ -46,7 +50,8 @@ public sealed class YamlDocumentsTests
     [InlineData("a:\n  - x\n\t- y\n", 3)]
     [InlineData("a: |\n  x\n  y\n\tz\n", 4)]
     [InlineData(Wrapped + "b:\n\tc: 2\n", 5)]
-    [InlineData("k: [http://a/?b]\nb:\n\tc: 2\n", 3)]
+    [InlineData("a: 1\r\nb:\r\n\tc: 2\r\n", 3)]
+    [InlineData("a:\n-\tx\n", 2)]
     public void A_tab_as_indentation_is_reported_with_its_own_line(string text, int line)
     {
         var fault = Parse(text).Fault;
@@ -58,7 +63,14 @@ public sealed class YamlDocumentsTests
     [InlineData(Wrapped + "b: c: d\n", 4, "not allowed")]
     [InlineData("a: \"open\nb: 1\nc: \"x\"\n", 3, "look at line 1")]
     [InlineData("a:\u00A01\nb: 2\n", 2, "Line 1 has a no-break space")]
-    [InlineData("a: 1\nb: *.conf\n", 2, "unknown anchor '.conf'")]
+    [InlineData("a: [x,\nb: 1\nc: 2\n", 3, "look at line 1")]
+    [InlineData("a: 1\r\n\r\n# note\r\nb:2\r\n\r\nc: 3\r\n", 4, "has no key")]
+    [InlineData("a: |\n  x\ny\nc: 3\n", 3, "has no key")]
+    [InlineData("a: 1\nb: *.conf\n", 2, "put a text with * in quotes")]
+    [InlineData("a: 1\nb: &x.y 1\n", 2, "an anchor has only")]
+    [InlineData("a: 😀\r\nb: [http://a:80/?b=c]\r\n", 2, "put a text with this '?' in quotes")]
+    [InlineData("b: {\n  url: http://a/?b\n}\n", 2, "put a text with this '?' in quotes")]
+    [InlineData("b: [::1]\n", 1, "put a text with this ':' in quotes")]
     [InlineData("a: 1\nb: x\0y\n", 2, "zero byte")]
     [InlineData("a: &x [*x]\n", 1, "deeper than 200 levels")]
     [InlineData("a: \"\\UFFFFFFFF\"\n", 1, "escape")]
