@@ -14,12 +14,14 @@ internal static class KeptBytes
     private const int FirstSurrogate = 0xDC00;
 
     /// <summary>Returns the text of <see cref="TextFile"/> with such bytes kept.</summary>
-    public static string DecodeFile(ReadOnlySpan<byte> bytes)
+    /// <exception cref="IOException">The file is UTF-16 without a mark.</exception>
+    public static string DecodeFile(ReadOnlySpan<byte> bytes, string name)
     {
-        var (encoding, markLength) = TextFile.Detect(bytes);
-        if (encoding is not UTF8Encoding || Utf8.IsValid(bytes))
+        TextFile.RefuseMissingMark(bytes, name);
+        int markLength = bytes.StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0;
+        if (TextFile.EncodingOf(bytes) is not UTF8Encoding)
         {
-            return TextFile.Decode(bytes, name: "").Text;
+            return TextFile.Decode(bytes.ToArray(), name).Text;
         }
 
         return Decode(bytes[markLength..]).Replace("\r\n", "\n", StringComparison.Ordinal);

@@ -75,17 +75,21 @@ public sealed record UserData
 
     private static UserData ReadContent(ReadOnlyMemory<byte> content, Daemons daemons, MachineAddresses addresses)
     {
-        var (encoding, markLength) = TextFile.Detect(content.Span);
-        if (encoding is UTF8Encoding && content.Span[markLength..].StartsWith("#!"u8))
+        var unmarked = content.Span.StartsWith(Encoding.UTF8.Preamble) ? content[Encoding.UTF8.Preamble.Length..] : content;
+        if (unmarked.Span.StartsWith("#!"u8))
         {
-            return ReadScript(content[markLength..], addresses);
+            return ReadScript(unmarked, addresses);
         }
 
-        string text = KeptBytes.DecodeFile(content.Span);
-        if (text.IndexOf('\uFFFD', StringComparison.Ordinal) is >= 0 and var lost && TextFile.Decode(content.Span, name: "").IsDamaged)
+        if (TextFile.LacksMark(content.Span))
         {
-            const string Message = "this line is cut off or damaged UTF-16: copy the file again";
-            return new() { Findings = [Finding.At(text, lost, isError: true, Message)] };
+            return Refuse(TextFile.MissingMark);
+        }
+
+        string text = KeptBytes.DecodeFile(content.Span, "the user-data");
+        if (TextFile.EncodingOf(content.Span) is not UTF8Encoding && text.IndexOf('\uFFFD', StringComparison.Ordinal) is >= 0 and var lost)
+        {
+            return new() { Findings = [Finding.At(text, lost, isError: true, TextFile.LostCharacter)] };
         }
 
         if (text.StartsWith("#!", StringComparison.Ordinal))

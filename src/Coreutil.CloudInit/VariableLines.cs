@@ -10,7 +10,7 @@ public static partial class VariableLines
 {
     /// <summary>Returns the text of such a file. A missing file has no variables.</summary>
     public static string Read(string path) =>
-        File.Exists(path) ? KeptBytes.DecodeFile(InputBytes.Read(path, TextFile.SettingsLimit)) : "";
+        File.Exists(path) ? KeptBytes.DecodeFile(InputBytes.Read(path, TextFile.SettingsLimit), path) : "";
 
     /// <summary>Replaces the lines of the given names, adds missing ones, and keeps all others.</summary>
     public static string Set(string text, ImmutableSortedDictionary<string, string> values)

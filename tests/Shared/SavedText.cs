@@ -11,10 +11,9 @@ internal static class SavedText
         ("UTF-8 with a mark", new UTF8Encoding(encoderShouldEmitUTF8Identifier: true)),
         ("UTF-16LE", new UnicodeEncoding(bigEndian: false, byteOrderMark: true)),
         ("UTF-16BE", new UnicodeEncoding(bigEndian: true, byteOrderMark: true)),
-        ("UTF-16LE without a mark", new UnicodeEncoding(bigEndian: false, byteOrderMark: false)),
     ];
 
-    /// <param name="clean">Lines that each end with a newline. The first two characters are ASCII.</param>
+    /// <param name="clean">Lines that each end with a newline.</param>
     public static IEnumerable<(string Name, byte[] Bytes)> VariantsOf(string clean) =>
         from encoding in _encodings
         from lineEnd in (string[])["\n", "\r\n"]

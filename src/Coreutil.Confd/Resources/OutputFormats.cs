@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Unicode;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
 using Coreutil.Core.Go;
@@ -63,7 +64,7 @@ internal static class OutputFormats
     private static string Decode(byte[] content)
     {
         var file = TextFile.Decode(content, "the rendered text");
-        if (file.Warning is null)
+        if (file.Warning is null || Utf8.IsValid(content))
         {
             return file.Text;
         }

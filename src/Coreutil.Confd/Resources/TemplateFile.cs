@@ -77,26 +77,18 @@ internal static class TemplateFile
     /// <summary>Converts UTF-16, in which no action would be found. Other templates keep their bytes, which are the output.</summary>
     private static byte[] AsUtf8(byte[] bytes, string path)
     {
-        var (encoding, markLength) = TextFile.Detect(bytes);
-        if (encoding is UTF8Encoding)
+        if (TextFile.EncodingOf(bytes) is UTF8Encoding && !TextFile.LacksMark(bytes))
         {
             return bytes;
         }
 
-        string text = TextFile.Decode(bytes, path).WithOwnLineEnds;
-        int damage = text.AsSpan().IndexOfAny('\0', '\uFFFD');
-        if (damage < 0)
+        var file = TextFile.Decode(bytes, path);
+        if (file.Warning is not { } damage)
         {
-            return Encoding.UTF8.GetBytes(text);
+            return Encoding.UTF8.GetBytes(file.WithOwnLineEnds);
         }
 
-        // The first bytes of a binary file can look like UTF-16, but hardly like both a mark and an ASCII character.
-        if (markLength == 0 || !char.IsAscii(text[0]))
-        {
-            return bytes;
-        }
-
-        int line = text.AsSpan(0, damage).Count('\n') + 1;
-        throw new ConfdException($"{path}:{line}: this line is damaged UTF-16: save the template as UTF-8");
+        // The first bytes of a binary file can look like a mark, but hardly like both a mark and an ASCII character.
+        return char.IsAscii(file.WithOwnLineEnds[0]) ? throw new ConfdException(damage) : bytes;
     }
 }

@@ -40,6 +40,7 @@ internal sealed class RevocationList
     public static string ReadAsPem(string file)
     {
         byte[] bytes = InputBytes.Read(file, TextFile.SettingsLimit);
+        TextFile.RefuseMissingMark(bytes, file);
         bool isDer = AsnDecoder.TryReadEncodedValue(bytes, AsnEncodingRules.DER, out var tag, out _, out _, out int length)
             && tag == Asn1Tag.Sequence && length == bytes.Length;
         return isDer ? PemEncoding.WriteString(Label, bytes) : TextFile.Decode(bytes, file).Text;

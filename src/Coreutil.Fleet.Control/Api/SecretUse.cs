@@ -54,7 +54,7 @@ internal sealed record SecretUse(string Secret, string Reader, Func<byte[], stri
             foreach (string host in settings.Routes.Concat(settings.Site.Redirects).Where(one => one.IsSecure).Select(one => one.Host))
             {
                 string reader = $"RouteCertificate= for {host}";
-                var use = Parsing(pem, reader, value => CertificateRules.Judge(TextFile.Decode(value, pem).Text, host, "it", now));
+                var use = Parsing(pem, reader, value => CertificateRules.Judge(TextFile.DecodeWhole(value, pem), host, "it", now));
                 yield return use with { Site = job.Service };
             }
         }

@@ -31,7 +31,7 @@ public static partial class Logins
     /// <exception cref="InvalidDataException">The value has neither form.</exception>
     public static string ReadForImages(byte[] value)
     {
-        string text = TextFile.Decode(value, "the secret of ImageLogin=").Text.Trim('\r', '\n');
+        string text = TextFile.DecodeWhole(value, "the secret of ImageLogin=").Trim('\r', '\n');
         return IsConfig(text) || text.IndexOf(':', StringComparison.Ordinal) > 0
             ? text
             : throw new InvalidDataException("the secret of ImageLogin= is neither USER:PASSWORD nor a config.json of Docker");

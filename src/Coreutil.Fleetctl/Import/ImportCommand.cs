@@ -70,7 +70,7 @@ internal static class ImportCommand
 
         try
         {
-            using var json = JsonDocument.Parse(TextFile.Decode(input, "standard input").Text);
+            using var json = JsonDocument.Parse(TextFile.DecodeWhole(input, "standard input"));
             return new(json.RootElement);
         }
         catch (JsonException invalid)

@@ -101,7 +101,7 @@ public sealed partial class UserList
             return "is not USER:PASSWORD";
         }
 
-        if (line.Contains('\uFFFD', StringComparison.Ordinal))
+        if (line.AsSpan().ContainsAny('\uFFFD', '\0'))
         {
             return "is not UTF-8";
         }

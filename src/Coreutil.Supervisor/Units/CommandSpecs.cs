@@ -242,12 +242,16 @@ public sealed class CommandSpecs(string stateDirectory, ImmutableArray<KeyValueP
 
     private static TextFile Read(string path)
     {
-        return SmallFile.TryRead(path, LargestEnvironmentFile + 1, Decode)
+        byte[] bytes = SmallFile.TryRead(path, LargestEnvironmentFile + 1, content => content.ToArray())
             ?? throw new EnvironmentFileException(path, new IOException(Marshal.GetLastPInvokeErrorMessage()));
+        if (bytes.Length > LargestEnvironmentFile)
+        {
+            throw new EnvironmentFileException(path, new IOException($"it is longer than {LargestEnvironmentFile} bytes"));
+        }
 
-        TextFile Decode(ReadOnlySpan<byte> bytes) => bytes.Length <= LargestEnvironmentFile
-            ? TextFile.Decode(bytes, path)
-            : throw new EnvironmentFileException(path, new IOException($"it is longer than {LargestEnvironmentFile} bytes"));
+        return TextFile.LacksMark(bytes)
+            ? throw new EnvironmentFileException(path, new IOException(TextFile.MissingMark))
+            : TextFile.Decode(bytes, path);
     }
 
     /// <summary>

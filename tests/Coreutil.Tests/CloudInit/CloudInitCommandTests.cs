@@ -205,10 +205,19 @@ public sealed class CloudInitCommandTests : IDisposable
     [InlineData("#cloud-config\nhostname: n12")]
     public async Task Cut_UTF16_is_refused(string text)
     {
-        var (code, error) = await ApplyAsync(Encoding.Unicode.GetBytes(text)[..^1]);
+        var (code, error) = await ApplyAsync(Encoding.Unicode.GetBytes($"\uFEFF{text}")[..^1]);
 
         Assert.Equal((1, false, false), (code, File.Exists(Root + Script), File.Exists(Root + "/etc/hostname")));
-        Assert.StartsWith("line 2: error: this line is cut off", error, StringComparison.Ordinal);
+        Assert.StartsWith("line 2: error: this line is not UTF-8 or is cut off", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task UTF16_without_a_mark_is_refused_by_its_name()
+    {
+        var (code, error) = await ApplyAsync(Encoding.Unicode.GetBytes("#cloud-config\nhostname: n12\n"));
+
+        Assert.Equal(1, code);
+        Assert.StartsWith("line 1: error: this is UTF-16 without a byte order mark", error, StringComparison.Ordinal);
     }
 
     [Fact]

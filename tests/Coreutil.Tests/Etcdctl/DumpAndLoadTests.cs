@@ -115,6 +115,16 @@ public sealed class DumpAndLoadTests
     }
 
     [Fact]
+    public async Task A_dump_in_UTF_16_without_a_mark_is_refused()
+    {
+        var writer = new TreeWriter(new FakeKeys(), new SteppedTime());
+
+        var refusal = await Assert.ThrowsAsync<EtcdctlFailure>(() => LoadAsync(writer, PipeOf(Encoding.Unicode.GetBytes(Checked))));
+
+        Assert.Contains("UTF-16 without a byte order mark", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_line_that_is_endless_or_not_UTF_8_is_refused_with_its_number()
     {
         var writer = new TreeWriter(new FakeKeys(), new SteppedTime());

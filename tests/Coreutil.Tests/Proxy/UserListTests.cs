@@ -8,6 +8,7 @@ public sealed class UserListTests
     [Theory]
     [InlineData(":hush", "is not USER:PASSWORD")]
     [InlineData("bob:hush\uFFFD", "is not UTF-8")]
+    [InlineData("b\0o\0b\0:\0h\0", "is not UTF-8")]
     [InlineData("bob:$$2y$$05$$hush", "Compose file")]
     [InlineData("bob:{SHA}hush", "another hash")]
     [InlineData("bob:$6$hush", "another hash")]

@@ -135,7 +135,7 @@ internal sealed class IngressLoop(
 
             try
             {
-                string pem = TextFile.Decode(await secrets.ReadAsync(version, cancel), version.Name).Text;
+                string pem = TextFile.DecodeWhole(await secrets.ReadAsync(version, cancel), version.Name);
                 _opened = _opened.SetItem(host, (version, host == Account ? AcmeAccount.ThumbprintOf(pem) : pem));
             }
             catch (InvalidDataException damaged)

@@ -57,8 +57,13 @@ internal sealed class DumpText(Stream source)
             throw new FormatException(ofFile ?? $"the dump is {PackedFile.Describe(format)}: unpack it first");
         }
 
-        var (encoding, markLength) = TextFile.Detect(head);
-        bytes.AdvanceTo(start.GetPosition(markLength));
+        if (TextFile.LacksMark(head))
+        {
+            throw new FormatException($"the dump: {TextFile.MissingMark}");
+        }
+
+        var encoding = TextFile.EncodingOf(head);
+        bytes.AdvanceTo(start.Start);
         return encoding is UTF8Encoding
             ? bytes
             : PipeReader.Create(Encoding.CreateTranscodingStream(bytes.AsStream(), encoding, Encoding.UTF8), _options);

@@ -94,8 +94,8 @@ public sealed class TypedInputTests : IDisposable
     [Fact]
     public async Task Cut_UTF16_gets_a_warning()
     {
-        await File.WriteAllBytesAsync(UnitPath, Encoding.Unicode.GetBytes("[Service]\nExecStart=/bin/echo 12")[..^1], Cancel);
-        string warning = $"{UnitPath}:2: this line is cut off or damaged UTF-16: copy the file again\n";
+        await File.WriteAllBytesAsync(UnitPath, Encoding.Unicode.GetBytes("\uFEFF[Service]\nExecStart=/bin/echo 12")[..^1], Cancel);
+        string warning = $"{UnitPath}:2: this line is not UTF-8 or is cut off, so a character is lost: save the file as UTF-8\n";
 
         Assert.Equal((0, warning), (await RunAsync(_screen.Context, "submit", UnitPath), _screen.Error));
         Assert.Equal(new(1, warning, ""), await ProgramRun.OfAsync($"unitctl verify {UnitPath}"));

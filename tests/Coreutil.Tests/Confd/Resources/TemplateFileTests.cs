@@ -44,12 +44,20 @@ public sealed class TemplateFileTests : IDisposable
     }
 
     [Fact]
+    public void A_template_in_UTF16_without_a_mark_is_refused()
+    {
+        File.WriteAllBytes(_workshop["templates/main"], Encoding.BigEndianUnicode.GetBytes("{{1}}"));
+
+        Assert.Contains("UTF-16 without a byte order mark", Assert.Throws<ConfdException>(() => Parse()).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_template_in_UTF16_that_is_cut_off_is_refused()
     {
         File.WriteAllBytes(_workshop["templates/main"], Encoding.Unicode.GetBytes("\ufeffa\n{{1}}")[..^1]);
 
         Assert.Equal(
-            $"{_workshop["templates/main"]}:2: this line is damaged UTF-16: save the template as UTF-8",
+            $"{_workshop["templates/main"]}:2: this line is not UTF-8 or is cut off, so a character is lost: save the file as UTF-8",
             Assert.Throws<ConfdException>(() => Parse()).Message);
     }
 

@@ -38,16 +38,30 @@ public sealed class TextFileTests : IDisposable
     {
         var file = TextFile.Decode(Encoding.Latin1.GetBytes("a\r\nb\r\ngröße\r\nö"), "f.conf");
 
-        Assert.Equal("f.conf:3: this line is not UTF-8, so a character is lost: save the file as UTF-8", file.Warning);
+        Assert.Equal("f.conf:3: this line is not UTF-8 or is cut off, so a character is lost: save the file as UTF-8", file.Warning);
     }
 
     [Fact]
     public void Half_a_character_of_UTF_16_is_damage()
     {
-        byte[] whole = Encoding.Unicode.GetBytes("a=\uFFFD\nb=2");
+        byte[] whole = Encoding.Unicode.GetBytes("\uFEFFa=1\nb=2");
 
         Assert.False(TextFile.Decode(whole, "f").IsDamaged);
-        Assert.True(TextFile.Decode(whole.AsSpan(..^1), "f").IsDamaged);
+        Assert.True(TextFile.Decode(whole[..^1], "f").IsDamaged);
+        Assert.False(TextFile.Decode(Encoding.Latin1.GetBytes("größe"), "f").IsDamaged);
+    }
+
+    [Theory]
+    [InlineData("utf-16LE")]
+    [InlineData("utf-16BE")]
+    public void UTF_16_without_a_mark_is_refused_by_its_name(string encoding)
+    {
+        byte[] bytes = Encoding.GetEncoding(encoding).GetBytes("a=1\n");
+        File.WriteAllBytes(_path, bytes);
+        string message = $"{_path}: this is UTF-16 without a byte order mark: save it as UTF-8";
+
+        Assert.Equal(message, Assert.Throws<IOException>(() => TextFile.Read(_path)).Message);
+        Assert.Equal(message, Assert.Throws<InvalidDataException>(() => TextFile.DecodeWhole(bytes, _path)).Message);
     }
 
     [Fact]

@@ -53,6 +53,7 @@ public sealed class SecretEnvironmentTests
     [InlineData("A", "70E477")]
     [InlineData("A", "70EFBFBF")]
     [InlineData(null, "FFFE41003D0070")] // UTF-16 that ends inside a character.
+    [InlineData(null, "41003D007000")] // UTF-16 without a mark.
     public void Bytes_that_are_no_text_are_refused_and_not_replaced(string? name, string hex) =>
         Assert.Throws<InvalidDataException>(() => SecretEnvironment.Format(new(name, "key"), Convert.FromHexString(hex)));
 

@@ -35,8 +35,16 @@ internal static class TxnCommand
         }
     }
 
-    private static string Decode(byte[] input) =>
-        TextFile.Detect(input).MarkLength > 0 ? TextFile.Decode(input, "standard input").Text : RawText.Decode(input);
+    private static string Decode(byte[] input)
+    {
+        if (TextFile.LacksMark(input))
+        {
+            throw new Failure($"standard input: {TextFile.MissingMark}", Failure.InvalidInput);
+        }
+
+        bool hasMark = input.AsSpan().StartsWith(TextFile.EncodingOf(input).Preamble);
+        return hasMark ? TextFile.Decode(input, "standard input").Text : RawText.Decode(input);
+    }
 
     private static string Demand(string? line) =>
         line?.Trim() ?? throw new Failure("EOF: end each of the three parts of a transaction with an empty line", Failure.InvalidInput);

@@ -64,7 +64,7 @@ public sealed class UnitLoaderTests : IDisposable
     [Fact]
     public void A_file_of_values_that_is_cut_off_inside_a_character_is_refused()
     {
-        File.WriteAllBytes($"{_directory}/values", Encoding.Unicode.GetBytes("NAME=Ann")[..^1]);
+        File.WriteAllBytes($"{_directory}/values", Encoding.Unicode.GetBytes("\uFEFFNAME=Ann")[..^1]);
 
         Assert.Throws<FleetApiException>(() => new Placeholders(null, [$"{_directory}/values"], [])).Message.Says("is not UTF-8");
     }
