@@ -14,6 +14,7 @@ public sealed record SrvRecord(string Target, int Port, int Priority, int Weight
 /// <summary>
 /// The part of RFC 1035 that a look-up of SRV records needs. DnsClient reads the replies, but its <c>LookupClient</c> does not send the
 /// queries, because it does not connect its UDP socket: it accepts a reply from any address, and waits for its timeout at a closed port.
+/// It also follows a pointer beyond the end of a reply, and makes a host name of what an earlier user has left in its pooled buffer.
 /// </summary>
 internal static class DnsMessage
 {
