@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Core.Tasks;
 
 namespace Coreutil.CloudInit;
 
@@ -73,12 +74,11 @@ public abstract record UserDataSource
 
         private async Task<byte[]> GetAsync(HttpClient client, TimeProvider time, CancellationToken cancel)
         {
-            using var timeout = new CancellationTokenSource(_longestAttempt, time);
-            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token);
+            using var deadline = new Deadline(_longestAttempt, time, cancel);
             try
             {
-                await using var body = await client.GetStreamAsync(new Uri(Url), attempt.Token);
-                return await InputBytes.ReadAsync(body, Url, SizeBudget.Limit, attempt.Token);
+                await using var body = await client.GetStreamAsync(new Uri(Url), deadline.Token);
+                return await InputBytes.ReadAsync(body, Url, SizeBudget.Limit, deadline.Token);
             }
             catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
             {

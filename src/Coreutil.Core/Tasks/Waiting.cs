@@ -38,11 +38,10 @@ public static class Waiting
     public static async Task<T?> ReadWithinAsync<T>(this ChannelReader<T> from, TimeSpan limit, TimeProvider time, CancellationToken cancel)
         where T : struct
     {
-        using var late = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var deadline = new Deadline(limit, time, cancel);
         try
         {
-            return await from.ReadAsync(either.Token);
+            return await from.ReadAsync(deadline.Token);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

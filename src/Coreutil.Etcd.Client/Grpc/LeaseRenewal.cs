@@ -1,3 +1,4 @@
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.Etcd.Client.Grpc;
@@ -29,13 +30,12 @@ public static class LeaseRenewal
     /// <summary>Returns null when the time is up, and leaves the member then, because it may be frozen.</summary>
     private static async Task<LeaseKeepAliveResponse?> TryWithinAsync(RpcClient client, long lease, TimeSpan time, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(time, client.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
-        while (!late.IsCancellationRequested)
+        using var deadline = new Deadline(time, client.Time, cancel);
+        while (!deadline.HasPassed)
         {
             try
             {
-                return await OnceAsync(client, lease, either.Token);
+                return await OnceAsync(client, lease, deadline.Token);
             }
             catch (RpcException failure) when (failure.Error.Code is RpcCode.Unavailable or RpcCode.Canceled)
             {

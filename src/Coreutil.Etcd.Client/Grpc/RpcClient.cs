@@ -213,12 +213,11 @@ public sealed class RpcClient(EtcdClientOptions options, TimeSpan patience, Time
     private async Task<IMessage> AskAsync(
         Connection connection, string method, IMessage request, MessageParser parser, TimeSpan limit, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var deadline = new Deadline(limit, time, cancel);
         try
         {
-            using var stream = await OpenAsync(connection, method, request, either.Token);
-            return await OnConnectionAsync(connection, stream.ReadSingleAsync(parser, either.Token));
+            using var stream = await OpenAsync(connection, method, request, deadline.Token);
+            return await OnConnectionAsync(connection, stream.ReadSingleAsync(parser, deadline.Token));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
@@ -56,8 +57,7 @@ internal sealed class V3Transport(EtcdHttpClient http, bool triesGrpc, TimeProvi
     {
         var chosen = http.Choice.Current;
         var endpoint = http.UrlOf(chosen);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_longestOpening);
+        using var limit = new Deadline(_longestOpening, TimeProvider.System, cancel);
         try
         {
             var watch = GrpcAt(endpoint).IsAvailable ? await TryWatchOverGrpcAsync(endpoint, message, token, limit.Token) : null;
@@ -76,8 +76,7 @@ internal sealed class V3Transport(EtcdHttpClient http, bool triesGrpc, TimeProvi
     {
         var grpc = GrpcAt(endpoint);
         long sentAt = time.GetTimestamp();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(http.LimitOf(call.Patience, call.Message.CalculateSize()));
+        using var limit = new Deadline(http.LimitOf(call.Patience, call.Message.CalculateSize()), TimeProvider.System, cancel);
         try
         {
             using var stream = await RpcStream.OpenAsync(http, endpoint, call.GrpcMethod!, call.Message, token, limit.Token);
@@ -136,8 +135,7 @@ internal sealed class V3Transport(EtcdHttpClient http, bool triesGrpc, TimeProvi
     private async Task<GatewayWatch?> TryWatchOverGrpcAsync(Uri endpoint, WatchRequest message, string token, CancellationToken cancel)
     {
         long sentAt = time.GetTimestamp();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_longestGrpcOpening);
+        using var limit = new Deadline(_longestGrpcOpening, TimeProvider.System, cancel);
         try
         {
             var stream = await RpcStream.OpenAsync(http, endpoint, "Watch/Watch", message, token, limit.Token);

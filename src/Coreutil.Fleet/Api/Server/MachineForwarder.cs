@@ -174,9 +174,8 @@ internal sealed class MachineForwarder : IDisposable
 
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(_connectTimeout);
-        return await ClientConnections.OpenAsync(context, timeout.Token);
+        using var deadline = new Deadline(_connectTimeout, TimeProvider.System, cancel);
+        return await ClientConnections.OpenAsync(context, deadline.Token);
     }
 
     /// <summary>Copies in both directions until one side ends. The other side then sees the end of its connection.</summary>
