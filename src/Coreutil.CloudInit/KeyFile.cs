@@ -1,4 +1,5 @@
 using Coreutil.Core.Files;
+using Coreutil.Core.Go;
 
 namespace Coreutil.CloudInit;
 
@@ -25,7 +26,7 @@ internal sealed class KeyFile
             throw new IOException($"{path} is not a regular file of at most {InputBytes.Describe(LargestFile)}: move it away");
         }
 
-        _lines.AddRange(KeptBytes.Decode(InputBytes.Read(path, LargestFile)).Split('\n'));
+        _lines.AddRange(RawText.Decode(InputBytes.Read(path, LargestFile)).Split('\n'));
     }
 
     public string Location { get; }
@@ -55,7 +56,7 @@ internal sealed class KeyFile
 
         bool lacksNewline = _lines is [.., not ""];
         using var file = new FileStream(Location, FileMode.Append, FileAccess.Write, FileShare.ReadWrite);
-        file.Write(KeptBytes.Encode((lacksNewline ? "\n" : "") + string.Concat(missing.Select(key => key + "\n"))));
+        file.Write(RawText.Encode((lacksNewline ? "\n" : "") + string.Concat(missing.Select(key => key + "\n"))));
         file.Flush(flushToDisk: true);
         Durable.SyncNames(Path.GetDirectoryName(Location)!);
         if (_lines is [.., ""])
@@ -77,7 +78,7 @@ internal sealed class KeyFile
 
         if (_lines.Count < count)
         {
-            AtomicFile.Write(Target, KeptBytes.Encode(string.Join('\n', _lines)), File.GetUnixFileMode(Target));
+            AtomicFile.Write(Target, RawText.Encode(string.Join('\n', _lines)), File.GetUnixFileMode(Target));
         }
     }
 

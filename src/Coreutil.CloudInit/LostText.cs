@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Coreutil.Core.Go;
 using Coreutil.Yaml;
 
 namespace Coreutil.CloudInit;
@@ -11,7 +12,7 @@ internal static partial class LostText
     /// <summary>Names the first line in which a key or a value has bytes that are no UTF-8. In a comment they do no harm.</summary>
     public static Finding? FindForeignBytes(string text, YamlNode root)
     {
-        if (!KeptBytes.AreIn(text) || FindForeignScalar(root) is not { } scalar)
+        if (!RawText.HasInvalidBytes(text) || FindForeignScalar(root) is not { } scalar)
         {
             return null;
         }
@@ -19,7 +20,7 @@ internal static partial class LostText
         int line = 0;
         foreach (var range in text.AsSpan().Split('\n'))
         {
-            if (++line >= scalar.Place.Line && KeptBytes.AreIn(text.AsSpan(range)))
+            if (++line >= scalar.Place.Line && RawText.HasInvalidBytes(text.AsSpan(range)))
             {
                 break;
             }
@@ -68,7 +69,7 @@ internal static partial class LostText
 
     private static YamlNode? FindForeignScalar(YamlNode node) => node switch
     {
-        YamlNode.Scalar scalar => KeptBytes.AreIn(scalar.Value) ? scalar : null,
+        YamlNode.Scalar scalar => RawText.HasInvalidBytes(scalar.Value) ? scalar : null,
         YamlNode.Sequence list => list.Items.Select(FindForeignScalar).FirstOrDefault(found => found is not null),
         YamlNode.Mapping map => map.Entries.Select(entry => FindForeignScalar(entry.Key) ?? FindForeignScalar(entry.Value))
             .FirstOrDefault(found => found is not null),

@@ -237,7 +237,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
 
     private Task Write(ConfigFile file) => Write(file.Path, file.Content.AsSpan(), file.Mode, file.Owner?.FindIds(Users()));
 
-    private Task Write(string path, string text) => Write(path, KeptBytes.Encode(text), Readable);
+    private Task Write(string path, string text) => Write(path, RawText.Encode(text), Readable);
 
     /// <summary>Writes a file. It keeps its directory open, because users that own the directory could otherwise redirect root to another one.</summary>
     private Task Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode, (uint? User, uint? Group)? owner = null)
@@ -262,7 +262,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     {
         string? source = new[] { path, origin }.Select(files.Resolve).FirstOrDefault(File.Exists);
         byte[] before = source is null ? [] : InputBytes.Read(source, TextFile.SettingsLimit);
-        byte[] after = KeptBytes.Encode(VariableLines.Set(KeptBytes.DecodeFile(before, source ?? path), values));
+        byte[] after = RawText.Encode(VariableLines.Set(KeptBytes.DecodeFile(before), values));
         bool isUnchanged = source == files.Resolve(path) && before.AsSpan().SequenceEqual(after);
         return isUnchanged ? Task.CompletedTask : Write(path, after, Readable);
     }

@@ -1,4 +1,5 @@
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Go;
 using Coreutil.Yaml;
 
 namespace Coreutil.CloudInit;
@@ -319,7 +320,7 @@ internal sealed class Section
     {
         try
         {
-            return IsBinary(scalar) ? KeptBytes.Decode(Convert.FromBase64String(scalar.Value)) : scalar.Value;
+            return IsBinary(scalar) ? RawText.Decode(Convert.FromBase64String(scalar.Value)) : scalar.Value;
         }
         catch (FormatException)
         {

@@ -159,7 +159,7 @@ internal static class WriteFilesReader
         string text = content?.Value ?? "";
         return encoding switch
         {
-            "" => (binary ?? KeptBytes.Encode(text), false),
+            "" => (binary ?? RawText.Encode(text), false),
             "b64" or "base64" => (FromBase64(), false),
             "gz" or "gzip" => (binary ?? Encoding.Latin1.GetBytes(text), true),
             "gz+base64" or "gzip+base64" or "gz+b64" or "gzip+b64" => (FromBase64(), true),

@@ -1,3 +1,5 @@
+using Coreutil.Core.Go;
+
 namespace Coreutil.Etcd.Api;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
+using Coreutil.Core.Go;
 
 namespace Coreutil.Etcd.Api;
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Coreutil.Core.Go;
 
 namespace Coreutil.Etcd.Api;
 

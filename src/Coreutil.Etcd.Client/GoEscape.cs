@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text;
-using Coreutil.Etcd.Api;
+using Coreutil.Core.Go;
 
 namespace Coreutil.Etcd.Client;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Core.Go;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Failover;
 using Coreutil.Etcd.Client.V3;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using Coreutil.Etcd.Api;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 

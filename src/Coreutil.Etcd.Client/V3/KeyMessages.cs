@@ -1,4 +1,5 @@
 using System.Globalization;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;

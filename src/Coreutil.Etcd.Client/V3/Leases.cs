@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Coreutil.Core.Go;
 using Coreutil.Core.Tasks;
-using Coreutil.Etcd.Api;
 
 namespace Coreutil.Etcd.Client.V3;
 

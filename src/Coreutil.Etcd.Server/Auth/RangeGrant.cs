@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Coreutil.Etcd.Api;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.V3;
 using Google.Protobuf;
 

@@ -1,4 +1,4 @@
-using Coreutil.Etcd.Api;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Etcd.Server.V3;
 

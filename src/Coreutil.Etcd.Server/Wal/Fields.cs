@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 
 namespace Coreutil.Etcd.Server.Wal;

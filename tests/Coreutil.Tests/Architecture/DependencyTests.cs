@@ -10,7 +10,7 @@ public sealed class DependencyTests
     [InlineData("Coreutil.Core", "")]
     [InlineData("Coreutil.Http", "")]
     [InlineData("Coreutil.Raft", "")]
-    [InlineData("Coreutil.Etcd.Api", "")]
+    [InlineData("Coreutil.Etcd.Api", "Coreutil.Core")]
     [InlineData("Coreutil.Etcd.Rpc", "")]
     [InlineData("Coreutil.Yaml", "")]
     [InlineData("Coreutil.Etcd.Client", "Coreutil.Core Coreutil.Etcd.Api Coreutil.Etcd.Rpc")]

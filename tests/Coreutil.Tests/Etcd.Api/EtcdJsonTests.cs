@@ -1,4 +1,5 @@
 using System.Text;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 
 namespace Coreutil.Tests.Etcd.Api;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 
 namespace Coreutil.Applets.Etcdctl;

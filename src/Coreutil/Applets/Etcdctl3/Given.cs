@@ -3,7 +3,6 @@ using System.CommandLine;
 using System.Globalization;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client.Grpc;
 using Google.Protobuf;
 

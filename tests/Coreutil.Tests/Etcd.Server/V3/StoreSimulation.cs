@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Consensus;

@@ -1,5 +1,5 @@
 using Coreutil.Core.Files;
-using Coreutil.Etcd.Api;
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.Applets.Etcdctl3.Commands;

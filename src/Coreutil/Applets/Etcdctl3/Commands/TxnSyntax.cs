@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 using static Coreutil.Etcd.Rpc.Compare.Types;

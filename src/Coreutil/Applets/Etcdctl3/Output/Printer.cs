@@ -1,3 +1,4 @@
+using Coreutil.Core.Go;
 using Coreutil.Etcd.Api;
 using Google.Protobuf;
 

@@ -1,5 +1,4 @@
 using Coreutil.Core.Go;
-using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 

@@ -1,11 +1,12 @@
 using System.Buffers;
 using System.Text;
+using System.Text.Unicode;
 
-namespace Coreutil.Etcd.Api;
+namespace Coreutil.Core.Go;
 
 /// <summary>
-/// Converts any bytes to a string and back without a loss, because Go's strings can contain any bytes. A byte that is no UTF-8 becomes the lone surrogate
-/// U+DC00 + byte. The store can thus keep and compare exactly the bytes that a client sent.
+/// Converts any bytes to a string and back without a loss, because Go's strings can contain any bytes, such as a value of etcd or Latin-1
+/// letters in a file. A byte that is no UTF-8 becomes the lone surrogate U+DC00 + byte, which no valid text has.
 /// </summary>
 public static class RawText
 {
@@ -13,30 +14,29 @@ public static class RawText
 
     public static string Decode(ReadOnlySpan<byte> bytes)
     {
-        if (System.Text.Unicode.Utf8.IsValid(bytes))
+        if (Utf8.IsValid(bytes))
         {
             return Encoding.UTF8.GetString(bytes);
         }
 
-        var text = new StringBuilder(bytes.Length);
-        while (!bytes.IsEmpty)
+        char[] text = new char[bytes.Length];
+        int length = 0;
+        while (true)
         {
-            if (Rune.DecodeFromUtf8(bytes, out var rune, out int consumed) == OperationStatus.Done)
+            var status = Utf8.ToUtf16(bytes, text.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
+            length += written;
+            if (status == OperationStatus.Done)
             {
-                text.Append(rune.ToString());
-            }
-            else
-            {
-                // Go replaces each invalid byte, not each invalid sequence.
-                consumed = 1;
-                text.Append((char)(Escape + bytes[0]));
+                return new string(text, 0, length);
             }
 
-            bytes = bytes[consumed..];
+            // Go replaces each invalid byte, not each invalid sequence.
+            text[length++] = (char)(Escape + bytes[read]);
+            bytes = bytes[(read + 1)..];
         }
-
-        return text.ToString();
     }
+
+    public static bool HasInvalidBytes(ReadOnlySpan<char> text) => IndexOfEscape(text) >= 0;
 
     public static byte[] Encode(string text)
     {
