@@ -7,14 +7,7 @@ namespace Coreutil.Confd.Functions;
 /// <summary>Writes template values as JSON in one line, or as YAML in blocks. Texts are byte strings and stay unchanged.</summary>
 internal static class DataWriter
 {
-    private const int DeepestNesting = 1000;
-
-    public static string Json(object? data)
-    {
-        var text = new StringBuilder();
-        AppendJson(text, data, 0);
-        return text.ToString();
-    }
+    public static string Json(object? data) => JsonLayout.Write(data, Scalar, isIndented: false);
 
     /// <summary>Returns YAML without a final newline, so that it can be indented.</summary>
     public static string Yaml(object? data)
@@ -24,55 +17,15 @@ internal static class DataWriter
         return text.ToString().Trim('\n');
     }
 
-    private static void AppendJson(StringBuilder text, object? data, int depth)
-    {
-        CheckSize(text, depth);
-        switch (data)
-        {
-            case GoSlice slice:
-                AppendAll(text, '[', ']', slice.Elements.ToArray(), element => AppendJson(text, element, depth + 1));
-                break;
-            case GoMap map:
-                AppendAll(text, '{', '}', [.. map.Entries], entry => AppendEntry(text, entry.Key, entry.Value, depth));
-                break;
-            case GoNamedInteger number:
-                text.Append(number.Number.ToString(CultureInfo.InvariantCulture));
-                break;
-            case GoObject { Fields.Count: > 0 } structure:
-                AppendAll(text, '{', '}', [.. structure.Fields], field => AppendEntry(text, field.Name, field.Value, depth));
-                break;
-            default:
-                text.Append(Scalar(data));
-                break;
-        }
-    }
-
-    private static void AppendAll<T>(StringBuilder text, char open, char close, T[] items, Action<T> append)
-    {
-        text.Append(open);
-        for (int i = 0; i < items.Length; i++)
-        {
-            text.Append(i > 0 ? "," : "");
-            append(items[i]);
-        }
-
-        text.Append(close);
-    }
-
-    private static void AppendEntry(StringBuilder text, string name, object? value, int depth)
-    {
-        text.Append(QuoteJson(name)).Append(':');
-        AppendJson(text, value, depth + 1);
-    }
-
     /// <summary>Appends a block on its own lines, indented by its depth. Empty and scalar values stay on the current line.</summary>
     private static void AppendYaml(StringBuilder text, object? data, int depth)
     {
-        CheckSize(text, depth);
+        Limits.CheckText(text.Length);
         string indent = new(' ', 2 * depth);
         switch (data)
         {
             case GoSlice { Length: > 0 } slice:
+                JsonLayout.CheckDepth(depth);
                 foreach (object? element in slice.Elements)
                 {
                     text.Append('\n').Append(indent).Append('-');
@@ -81,6 +34,7 @@ internal static class DataWriter
 
                 break;
             case GoMap { Count: > 0 } map:
+                JsonLayout.CheckDepth(depth);
                 foreach (var (name, value) in map.Entries)
                 {
                     text.Append('\n').Append(indent).Append(PlainOrQuoted(name)).Append(':');
@@ -89,7 +43,7 @@ internal static class DataWriter
 
                 break;
             default:
-                AppendJson(text, data, depth);
+                text.Append(Json(data));
                 break;
         }
     }
@@ -120,6 +74,8 @@ internal static class DataWriter
     private static string Scalar(object? data) => data switch
     {
         null => "null",
+        GoSlice => "[]",
+        GoNamedInteger named => Scalar(named.Number),
         bool flag => flag ? "true" : "false",
         string text => QuoteJson(text),
         double number when double.IsFinite(number) => FloatFormat.Format(number, Math.Abs(number) is 0 or (>= 1e-6 and < 1e21) ? 'f' : 'e', -1),
@@ -145,14 +101,5 @@ internal static class DataWriter
         }
 
         return quoted.Append('"').ToString();
-    }
-
-    private static void CheckSize(StringBuilder text, int depth)
-    {
-        Limits.CheckText(text.Length);
-        if (depth > DeepestNesting)
-        {
-            throw new FunctionException($"nested deeper than {DeepestNesting} levels");
-        }
     }
 }

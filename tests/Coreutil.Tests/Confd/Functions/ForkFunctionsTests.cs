@@ -63,6 +63,8 @@ public sealed class ForkFunctionsTests
     [InlineData("{{repeat 9223372036854775807 `ab`}}", "text of more than")]
     [InlineData("{{nindent 1000000 (repeat 100 \"\\n\")}}", "text of more than")]
     [InlineData("{{$l := list}}{{range 1001}}{{$l = list $l}}{{end}}{{toJson $l}}", "nested deeper than 1000 levels")]
+    [InlineData("{{$l := 1}}{{range 1001}}{{$l = list $l}}{{end}}{{toYAML $l}}", "nested deeper than 1000 levels")]
+    [InlineData("{{$m := 1}}{{range 1001}}{{$m = dict `a` $m}}{{end}}{{toYAML $m}}", "nested deeper than 1000 levels")]
     [InlineData("{{toJson 1i}}", "json: unsupported type: complex128")]
     [InlineData("{{fromJson `{`}}", "unexpected end of JSON input")]
     public void A_call_that_cannot_succeed_names_the_cause(string template, string complaint) =>

@@ -10,6 +10,7 @@ public sealed class HelperFunctionsTests
     [Theory]
     [InlineData("{{json \"{\\\"b\\\":[1,2.5,null],\\\"a\\\":\\\"x\\\\n\\\"}\" | toJSON}}", "{\"a\":\"x\\n\",\"b\":[1,2.5,null]}")]
     [InlineData("{{json \"{\\\"b\\\":[1,{\\\"c\\\":\\\"yes\\\"}],\\\"on\\\":true,\\\"e\\\":[]}\" | toYAML}}", "b:\n  - 1\n  -\n    c: \"yes\"\ne: []\n\"on\": true")]
+    [InlineData("{{toJSON (gets `/none`)}} {{toYAML (gets `/none`)}} {{toJSON (dict `<` (list `&`))}}", """[] [] {"<":["&"]}""")]
     [InlineData("{{getv \"/none\" \"\" | default \"d\"}}{{default \"d\" \"x\"}}", "dx")]
     [InlineData("{{trim \" a \\n\"}}{{trimPrefix \"v1\" \"v\"}}{{hasPrefix \"abc\" \"ab\"}}{{hasSuffix \"abc\" \"ab\"}}", "a1truefalse")]
     [InlineData("{{regexMatch \"^a+$\" \"aaa\"}} {{regexFind \"[0-9]+\" \"ab12c\"}} {{regexReplaceAll \"(.)b\" \"xbyb\" \"${1}-\"}}", "true 12 x-y-")]
