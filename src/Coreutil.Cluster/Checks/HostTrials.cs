@@ -1,5 +1,6 @@
 using Coreutil.CloudInit;
 using Coreutil.Core.Files;
+using Coreutil.Fleet.Containers;
 
 namespace Coreutil.Cluster.Checks;
 
@@ -26,10 +27,10 @@ internal static class HostTrials
     /// <summary>Asks only for the default zone, and another rule may open the port. So the result is only advice.</summary>
     public static async Task<CheckResult[]> AskFirewalldAsync(int port, CancellationToken cancel)
     {
-        string? service = port switch { 80 => "http", 443 => "https", _ => null };
+        string? service = HostFirewall.FirewalldServiceOf(port);
         bool isClosed = await DeniesAsync($"--query-port={port}/tcp")
             && (service is null || await DeniesAsync($"--query-service={service}"));
-        string remedy = $"run 'firewall-cmd --permanent --add-port={port}/tcp && firewall-cmd --reload'";
+        string remedy = $"run '{HostFirewall.FirewalldCommandFor($"--add-port={port}/tcp")}'";
         return isClosed ? [new("firewall", Level.Warning, $"firewalld closes a port of the ingress: {remedy}") { IsAdvice = true }] : [];
 
         // Other exit codes than 0 and 1 are errors, such as a firewalld that does not run.

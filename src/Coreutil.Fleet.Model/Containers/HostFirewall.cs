@@ -18,6 +18,12 @@ public sealed class HostFirewall(string root = "/")
 
     public static string UfwCommandFor(IEnumerable<int> ports) => $"ufw allow {string.Join(',', ports)}/tcp";
 
+    /// <summary>Returns a command that changes firewalld now and after a restart.</summary>
+    public static string FirewalldCommandFor(string option) => $"firewall-cmd --permanent {option} && firewall-cmd --reload";
+
+    /// <summary>Returns the service of firewalld that opens a port of the ingress too, or null.</summary>
+    public static string? FirewalldServiceOf(int port) => port switch { 80 => "http", 443 => "https", _ => null };
+
     /// <param name="range">One port, or two with the separator between them.</param>
     public static bool IsInRange(int port, string range, char separator)
     {
@@ -32,9 +38,9 @@ public sealed class HostFirewall(string root = "/")
             return $"run '{UfwCommandFor(bridge)}'";
         }
 
+        string rule = $"--add-rich-rule=\"rule family=ipv4 destination address={Addresses} accept\"";
         return Directory.Exists(Path.Combine(root, "etc/firewalld"))
-            ? $"run 'firewall-cmd --permanent --add-rich-rule=\"rule family=ipv4 destination address={Addresses} accept\""
-                + " && firewall-cmd --reload'"
+            ? $"run '{FirewalldCommandFor(rule)}'"
             : $"let it accept TCP from {bridge} to {Addresses}";
     }
 }

@@ -27,7 +27,7 @@ internal sealed class FirewallRules(SetupPlan plan)
 
     private static bool FirewalldCloses(HostSurvey host, int port)
     {
-        string? service = port switch { 80 => "http", 443 => "https", _ => null };
+        string? service = HostFirewall.FirewalldServiceOf(port);
         return host.Has("firewalld") && !host.All("firewalld").Any(opened =>
             opened == service || (opened.Split('/') is [var range, "tcp"] && HostFirewall.IsInRange(port, range, '-')));
     }
