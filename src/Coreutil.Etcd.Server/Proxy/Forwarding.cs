@@ -30,17 +30,11 @@ internal sealed class Forwarding(EtcdConfig config)
         }
     }
 
-    /// <summary>Passes each part on as soon as it arrives.</summary>
+    /// <summary>Sends the headers ahead, because a watch may have no event for long.</summary>
     public static async Task CopyBodyAsync(Stream source, Stream target, CancellationToken reading, CancellationToken writing)
     {
         await target.FlushAsync(writing);
-        byte[] buffer = new byte[16 << 10];
-        int count;
-        while ((count = await source.ReadAsync(buffer, reading)) > 0)
-        {
-            await target.WriteAsync(buffer.AsMemory(0, count), writing);
-            await target.FlushAsync(writing);
-        }
+        await FlushedCopy.RunAsync(source, target, reading, writing);
     }
 
     public bool HasComeBack(HttpRequest request) =>

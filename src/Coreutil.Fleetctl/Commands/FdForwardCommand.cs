@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Net;
 using Coreutil.Fleetctl.Sessions;
 
 namespace Coreutil.Fleetctl.Commands;
@@ -40,23 +41,13 @@ internal static class FdForwardCommand
         var (input, output) = context.OpenBytes();
         try
         {
-            await await Task.WhenAny(PassAsync(remote, output, cancel), PassAsync(input, remote, cancel));
+            await await Task.WhenAny(FlushedCopy.RunAsync(remote, output, cancel), FlushedCopy.RunAsync(input, remote, cancel));
             return ExitCode.Success;
         }
         catch (IOException broken)
         {
             await context.Error.WriteLineAsync($"Encountered error during copy: {broken.Message}".AsMemory(), cancel);
             return ExitCode.Failure;
-        }
-    }
-
-    private static async Task PassAsync(Stream from, Stream to, CancellationToken cancel)
-    {
-        byte[] buffer = new byte[32 * 1024];
-        for (int count; (count = await from.ReadAsync(buffer, cancel)) > 0;)
-        {
-            await to.WriteAsync(buffer.AsMemory(0, count), cancel);
-            await to.FlushAsync(cancel);
         }
     }
 }

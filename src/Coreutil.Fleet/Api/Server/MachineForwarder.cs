@@ -194,15 +194,9 @@ internal sealed class MachineForwarder : IDisposable
         await http.Response.WriteAsync(edit(text), http.RequestAborted);
     }
 
-    // Flush each piece at once, because the client may follow a journal.
     private static async Task CopyAsync(HttpResponseMessage reply, HttpContext http)
     {
         await using var body = await reply.Content.ReadAsStreamAsync(http.RequestAborted);
-        byte[] buffer = new byte[8192];
-        for (int count; (count = await body.ReadAsync(buffer, http.RequestAborted)) > 0;)
-        {
-            await http.Response.Body.WriteAsync(buffer.AsMemory(0, count), http.RequestAborted);
-            await http.Response.Body.FlushAsync(http.RequestAborted);
-        }
+        await FlushedCopy.RunAsync(body, http.Response.Body, http.RequestAborted);
     }
 }
