@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tasks;
 
 namespace Coreutil.CloudInit;
@@ -72,13 +73,20 @@ public abstract record UserDataSource
             _ => failure is IOException,
         };
 
-        private async Task<byte[]> GetAsync(HttpClient client, TimeProvider time, CancellationToken cancel)
+        private async Task<byte[]> GetAsync(Uri url, TimeProvider time, CancellationToken cancel)
         {
             using var deadline = new Deadline(_longestAttempt, time, cancel);
             try
             {
-                await using var body = await client.GetStreamAsync(new Uri(Url), deadline.Token);
-                return await InputBytes.ReadAsync(body, Url, SizeBudget.Limit, deadline.Token);
+                using var source = new WebFile(url, SizeBudget.Limit, time);
+                using var content = new MemoryStream();
+                (await source.RequestAsync(deadline.Token)).EnsureSuccessStatusCode();
+                while (await source.ReadAsync(deadline.Token) is { IsEmpty: false } piece)
+                {
+                    await content.WriteAsync(piece, cancel);
+                }
+
+                return content.ToArray();
             }
             catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
             {
@@ -88,14 +96,18 @@ public abstract record UserDataSource
 
         protected override async Task<MachineData> FetchAsync(TimeProvider time, TextWriter log, CancellationToken cancel)
         {
-            using var client = new HttpClient();
+            if (!Uri.TryCreate(Url, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+            {
+                throw new UriFormatException("--from-url takes a URL with http or https; for a file, use --from-file");
+            }
+
             long start = time.GetTimestamp();
             string told = "";
             while (true)
             {
                 try
                 {
-                    return new(Unpack(await GetAsync(client, time, cancel), Url)) { Source = Url };
+                    return new(Unpack(await GetAsync(url, time, cancel), Url)) { Source = Url };
                 }
                 catch (Exception failure) when (MayPass(failure) && !cancel.IsCancellationRequested && time.GetElapsedTime(start) < _longestWait)
                 {

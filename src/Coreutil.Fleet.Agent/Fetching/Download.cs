@@ -1,6 +1,7 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Coreutil.Core.Files;
+using Coreutil.Core.Net;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Fetching;
@@ -8,44 +9,28 @@ namespace Coreutil.Fleet.Fetching;
 /// <summary>Gets the bytes of one URL and compares them with the checksum.</summary>
 internal sealed class Download(FetchItem item, Login? login, ulong limit, TimeProvider time)
 {
-    /// <summary>How long a server may send nothing. The total time has no limit, because a large file on a slow line is no fault.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
-    private const int MaxRedirects = 20;
-    private const int BufferBytes = 128 * 1024;
     private const string CheckServer = "Check the server, and this machine's way to it";
-
-    // Once a redirect has left the server, the other server chooses the URLs, so the login does not come back either.
-    private bool _hasLeftServer;
 
     /// <summary>Called before that many bytes are written.</summary>
     public Func<long, Task> MakeRoom { get; init; } = _ => Task.CompletedTask;
 
     public async Task CopyToAsync(Stream file, CancellationToken cancel)
     {
-        // The handler decompresses nothing, because some servers label a .tar.gz with "Content-Encoding: gzip".
-        using var client = new HttpMessageInvoker(new SocketsHttpHandler
+        var proxy = new DownloadProxy(HttpClient.DefaultProxy, Environment.GetEnvironmentVariable);
+        using var source = new WebFile(item.Url, limit, time, proxy)
         {
-            AutomaticDecompression = DecompressionMethods.None,
-            AllowAutoRedirect = false,
-            MaxResponseDrainSize = 0,
-            Proxy = new DownloadProxy(HttpClient.DefaultProxy, Environment.GetEnvironmentVariable),
-        });
-        using var response = await RequestAsync(client, cancel);
-        CheckStatus((int)response.StatusCode);
-        CheckSize(response.Content.Headers.ContentLength ?? 0);
+            UserAgent = "coreutil-fleetd",
+            LogIn = request => login?.AddTo(request),
+        };
+        var response = await ReceiveAsync(source.RequestAsync(cancel));
+        CheckStatus((int)response.StatusCode, source.HasLeftServer);
 
-        await using var body = await ReceiveAsync(response.Content.ReadAsStreamAsync, cancel);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        byte[] buffer = new byte[BufferBytes];
-        long size = 0;
-        while (await ReceiveAsync(stop => body.ReadAsync(buffer, stop).AsTask(), cancel) is > 0 and int count)
+        while (await ReceiveAsync(source.ReadAsync(cancel)) is { IsEmpty: false } piece)
         {
-            size += count;
-            CheckSize(size);
-            hash.AppendData(buffer, 0, count);
-            await MakeRoom(count);
-            await file.WriteAsync(buffer.AsMemory(0, count), cancel);
+            hash.AppendData(piece.Span);
+            await MakeRoom(piece.Length);
+            await file.WriteAsync(piece, cancel);
         }
 
         string sum = Convert.ToHexStringLower(hash.GetHashAndReset());
@@ -56,57 +41,23 @@ internal sealed class Download(FetchItem item, Login? login, ulong limit, TimePr
         }
     }
 
-    // The handler's own redirects would also lead to schemes other than http and https.
-    private async Task<HttpResponseMessage> RequestAsync(HttpMessageInvoker client, CancellationToken cancel)
+    private async Task<T> ReceiveAsync<T>(Task<T> step)
     {
-        var url = ExactUrl.Of(item.Url);
-        for (int redirects = 0; ; redirects++)
-        {
-            using var request = new HttpRequestMessage(HttpMethod.Get, url);
-            request.Headers.Add("Accept", "*/*");
-            request.Headers.Add("Accept-Encoding", "identity");
-            request.Headers.Add("User-Agent", "coreutil-fleetd");
-            if (!_hasLeftServer)
-            {
-                login?.AddTo(request);
-            }
-
-            var response = await ReceiveAsync(stop => client.SendAsync(request, stop), cancel);
-            if (redirects == MaxRedirects || RedirectOf(response, url) is not { } next)
-            {
-                return response;
-            }
-
-            response.Dispose();
-            _hasLeftServer |= (next.Scheme, next.IdnHost, next.Port) != (url.Scheme, url.IdnHost, url.Port);
-            url = next;
-        }
-    }
-
-    private static Uri? RedirectOf(HttpResponseMessage response, Uri url)
-    {
-        bool isRedirect = (int)response.StatusCode is 301 or 302 or 303 or 307 or 308;
-        if (!isRedirect || response.Headers.Location is not { } location || ExactUrl.Resolve(url, location) is not { } next)
-        {
-            return null;
-        }
-
-        return next.Scheme == Uri.UriSchemeHttps || next.Scheme == url.Scheme ? next : null;
-    }
-
-    private async Task<T> ReceiveAsync<T>(Func<CancellationToken, Task<T>> step, CancellationToken cancel)
-    {
-        using var stalled = new CancellationTokenSource(Patience, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, stalled.Token);
         try
         {
-            return await step(stop.Token);
+            return await step;
         }
-        catch (Exception failure) when (failure is HttpRequestException or IOException or SocketException or OperationCanceledException)
+        catch (InputTooLargeException)
         {
-            cancel.ThrowIfCancellationRequested();
-            string cause = stalled.IsCancellationRequested ? $"the server sent nothing for {Patience.TotalSeconds} s" : CauseOf(failure);
-            throw FetchException.Temporary(item, cause, CheckServer, failure);
+            throw FetchException.TooLarge(item, "the file is", limit);
+        }
+        catch (TimeoutException silent)
+        {
+            throw FetchException.Temporary(item, silent.Message, CheckServer, silent);
+        }
+        catch (Exception failure) when (failure is HttpRequestException or IOException or SocketException)
+        {
+            throw FetchException.Temporary(item, CauseOf(failure), CheckServer, failure);
         }
     }
 
@@ -120,7 +71,7 @@ internal sealed class Download(FetchItem item, Login? login, ulong limit, TimePr
         _ => "the answer broke off or is not valid HTTP",
     };
 
-    private void CheckStatus(int status)
+    private void CheckStatus(int status, bool hasLeftServer)
     {
         string cause = $"the server answered with status {status}";
         switch (status)
@@ -130,22 +81,15 @@ internal sealed class Download(FetchItem item, Login? login, ulong limit, TimePr
             case 408 or 429 or >= 500:
                 throw FetchException.Temporary(item, cause, CheckServer);
             case >= 300 and < 400:
-                string rule = $"Use the final URL, because at most {MaxRedirects} redirects are followed, and none from https to http";
+                string rule = $"Use the final URL, because at most {WebFile.MostRedirects} redirects are followed, "
+                    + "and none from https to http";
                 throw FetchException.Final(item, cause, rule);
-            case 401 or 403 or 404 when login is not null && _hasLeftServer:
+            case 401 or 403 or 404 when login is not null && hasLeftServer:
                 throw FetchException.WrongLogin(item, $"{cause} after a redirect to another server, which gets no login");
             case 401 or 403 or 404 when login is not null:
                 throw FetchException.WrongLogin(item, cause);
             default:
                 throw FetchException.Final(item, cause, "Check the URL, and whether the server needs login=SECRET in Fetch=");
-        }
-    }
-
-    private void CheckSize(long bytes)
-    {
-        if ((ulong)bytes > limit)
-        {
-            throw FetchException.TooLarge(item, "the file is", limit);
         }
     }
 }

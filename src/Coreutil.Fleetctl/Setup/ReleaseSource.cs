@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
+using Coreutil.Core.Net;
 using Coreutil.Fleetctl.Shipping;
 
 namespace Coreutil.Fleetctl.Setup;
@@ -12,10 +13,7 @@ internal sealed class ReleaseSource : IDisposable
     public const int LargestText = 1 << 16;
 
     private const long LargestArchive = 500_000_000;
-    private const int BufferBytes = 1 << 16;
     private const string Expected = "check that this is the place of a signed release, and that its upload is complete";
-
-    private static readonly TimeSpan _longestSilence = TimeSpan.FromMinutes(1);
 
     private readonly AppletContext _context;
     private readonly Uri? _url;
@@ -91,8 +89,11 @@ internal sealed class ReleaseSource : IDisposable
                 await DownloadAsync(name, limit, cancel);
             }
 
-            RequireSize(name, new FileInfo(PathOf(name)).Length, limit);
-            return File.OpenRead(PathOf(name));
+            return new FileInfo(PathOf(name)).Length > limit ? throw TooLarge(name, limit) : File.OpenRead(PathOf(name));
+        }
+        catch (InputTooLargeException)
+        {
+            throw TooLarge(name, limit);
         }
         catch (FileNotFoundException missing)
         {
@@ -104,59 +105,40 @@ internal sealed class ReleaseSource : IDisposable
             string reason = failure.GetBaseException().Reason();
             throw new ReleaseException($"cannot read {Describe(name)} ({reason}): check --release, and run the command again", failure);
         }
-        catch (OperationCanceledException silent) when (!cancel.IsCancellationRequested)
+        catch (TimeoutException silent)
         {
             throw new ReleaseException($"{Describe(name)} has sent nothing for a minute: run the command again", silent);
         }
     }
 
-    /// <summary>.NET follows redirects, except from https to http, and does not pass the login on to their target.</summary>
     private async Task DownloadAsync(string name, long limit, CancellationToken cancel)
     {
-        using var silence = new CancellationTokenSource(_longestSilence, _context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, cancel);
-        using var http = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };
-        using var request = CreateRequest(name);
-        using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, either.Token);
+        using var source = new WebFile(new(Describe(name)), (ulong)limit, _context.Time) { LogIn = LogIn };
+        var response = await source.RequestAsync(cancel);
         if (response.StatusCode != HttpStatusCode.OK)
         {
             string advice = response.StatusCode == HttpStatusCode.NotFound ? Expected : "check the URL, and run the command again";
             throw new ReleaseException($"the server answers {Describe(name)} with the status {(int)response.StatusCode}: {advice}");
         }
 
-        long expected = response.Content.Headers.ContentLength ?? 0;
-        RequireSize(name, expected, limit);
-        await using var body = await response.Content.ReadAsStreamAsync(either.Token);
         await using var file = File.Create(PathOf(name));
-        long size = 0;
-        using var step = _context.Progress?.Begin(() => Parcel.Describe($"Downloading {name}", size, Math.Max(size, expected)));
-        byte[] buffer = new byte[BufferBytes];
-        while (await body.ReadAsync(buffer, either.Token) is > 0 and int count)
+        using var step = _context.Progress?.Begin(
+            () => Parcel.Describe($"Downloading {name}", source.Received, Math.Max(source.Received, source.Expected)));
+        while (await source.ReadAsync(cancel) is { IsEmpty: false } piece)
         {
-            silence.CancelAfter(_longestSilence);
-            size += count;
-            RequireSize(name, size, limit);
-            await file.WriteAsync(buffer.AsMemory(0, count), cancel);
+            await file.WriteAsync(piece, cancel);
         }
     }
 
-    private HttpRequestMessage CreateRequest(string name)
+    private void LogIn(HttpRequestMessage request)
     {
-        var request = new HttpRequestMessage(HttpMethod.Get, Describe(name));
         if (_url!.UserInfo.Length > 0)
         {
             byte[] login = Encoding.UTF8.GetBytes(Uri.UnescapeDataString(_url.UserInfo));
             request.Headers.Authorization = new("Basic", Convert.ToBase64String(login));
         }
-
-        return request;
     }
 
-    private void RequireSize(string name, long size, long limit)
-    {
-        if (size > limit)
-        {
-            throw new ReleaseException($"{Describe(name)} has more than {limit} bytes, so it is no file of a release: {Expected}");
-        }
-    }
+    private ReleaseException TooLarge(string name, long limit) =>
+        new($"{Describe(name)} has more than {limit} bytes, so it is no file of a release: {Expected}");
 }

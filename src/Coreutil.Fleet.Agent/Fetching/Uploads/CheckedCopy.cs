@@ -1,4 +1,6 @@
 using System.Security.Cryptography;
+using Coreutil.Core.Net;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Fetching.Uploads;
@@ -12,18 +14,17 @@ internal static class CheckedCopy
     public static async Task RunAsync(Stream source, Stream target, string sum, long length, TimeProvider time, CancellationToken cancel)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        using var stalled = new CancellationTokenSource(Download.Patience, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, stalled.Token);
+        using var deadline = new Deadline(WebFile.Patience, time, cancel);
         byte[] buffer = new byte[Math.Min(BufferBytes, length)];
         long done = 0;
         for (int reads = 1; done < length; reads++)
         {
-            stalled.CancelAfter(Download.Patience);
-            int count = await TryReadAsync(source, buffer.AsMemory(0, (int)Math.Min(buffer.Length, length - done)), stop.Token);
+            deadline.Restart();
+            int count = await TryReadAsync(source, buffer.AsMemory(0, (int)Math.Min(buffer.Length, length - done)), deadline.Token);
             cancel.ThrowIfCancellationRequested();
             if (count == 0)
             {
-                string cause = stalled.IsCancellationRequested ? $"stood still for {Download.Patience.TotalSeconds} s" : "broke off";
+                string cause = deadline.HasPassed ? $"stood still for {WebFile.Patience.TotalSeconds} s" : "broke off";
                 throw new UploadException($"the transfer {cause} after {done} of {length} bytes");
             }
 

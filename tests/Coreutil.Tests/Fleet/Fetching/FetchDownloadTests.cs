@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Coreutil.Core.Net;
 using Coreutil.Fleet.Fetching;
 using static Coreutil.Tests.Fleet.Fetching.FetchBench;
 
@@ -127,7 +128,7 @@ public sealed class FetchDownloadTests : IDisposable
         await Eventually.IsTrueAsync(
             () =>
             {
-                _bench.Time.Advance(_bench.Requests.IsEmpty ? TimeSpan.Zero : Download.Patience);
+                _bench.Time.Advance(_bench.Requests.IsEmpty ? TimeSpan.Zero : WebFile.Patience);
                 return failing.IsCompleted;
             },
             "the download still waits");
@@ -148,7 +149,7 @@ public sealed class FetchDownloadTests : IDisposable
             {
                 await SendAsync(client, "x");
                 await Eventually.IsTrueAsync(() => file.Length == sent, "the byte has not arrived");
-                _bench.Time.Advance(Download.Patience * 0.9);
+                _bench.Time.Advance(WebFile.Patience * 0.9);
             }
         });
 

@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
-using Coreutil.Core.Net;
 
-namespace Coreutil.Fleet.Fetching;
+namespace Coreutil.Core.Net;
 
 /// <summary>
 /// Makes URLs that keep their escapes, because a signature may cover them, and <see cref="Uri"/> would send %7E as a tilde. Each escape
