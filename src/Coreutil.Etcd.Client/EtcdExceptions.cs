@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.Etcd.Client;
 
@@ -82,7 +83,7 @@ public sealed class EtcdApiException(string message, int status, Exception? inne
     public HttpStatusCode Status => (HttpStatusCode)status;
 
     /// <summary>The gRPC code of a refusal by etcd's v3 gateway. 0 for other servers.</summary>
-    internal int GatewayCode { get; init; }
+    internal RpcCode GatewayCode { get; init; }
 
     /// <summary>etcd's v3 gateway has refused the login, or the client lacks a right.</summary>
     public bool IsDenied { get; init; }

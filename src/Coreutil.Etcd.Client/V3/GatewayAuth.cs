@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Coreutil.Core.Go;
+using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
 using Google.Protobuf;
 
@@ -12,10 +13,7 @@ namespace Coreutil.Etcd.Client.V3;
 /// </summary>
 public sealed class GatewayAuth(Gateway gateway) : IAuthApi
 {
-    private const string Root = "root";
-
-    /// <summary>The code of gRPC for a user or role that does not exist.</summary>
-    private const int FailedPrecondition = 9;
+    private const string Root = AuthSwitch.Root;
 
     /// <summary>Switches authentication on. As in the v2 API, the user root gets its role by itself.</summary>
     public async Task EnableAsync(CancellationToken cancel)
@@ -44,7 +42,7 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
         {
             return await ReadRolesAsync("user/get", new AuthNameRequest { Name = user }, cancel);
         }
-        catch (EtcdApiException missing) when (missing.GatewayCode == FailedPrecondition)
+        catch (EtcdApiException missing) when (missing.GatewayCode == RpcCode.FailedPrecondition)
         {
             return null;
         }
@@ -101,22 +99,24 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
 
     public Task RevokeAsync(RolePermissions permissions, CancellationToken cancel) => ChangeAsync(permissions, (before, change) => before & ~change, cancel);
 
-    private static KeyRange RangeOf(string pattern) => pattern.EndsWith('*') ? new(pattern[..^1], EndOf(pattern[..^1])) : KeyRange.Only(pattern);
+    private static ByteRange RangeOf(string pattern) => pattern.EndsWith('*')
+        ? ByteRange.WithPrefix(KeyMessages.Bytes(pattern[..^1]))
+        : new(KeyMessages.Bytes(pattern), ByteString.Empty);
 
-    private static string PatternOf(KeyRange range) => range.End is null ? range.Start : range.End == EndOf(range.Start) ? range.Start + "*" : $"[{range.Start}, {range.End})";
-
-    /// <summary>Returns the first key after all keys with a prefix. An empty prefix means all keys, which etcd writes as a null byte.</summary>
-    private static string EndOf(string prefix)
+    private static string PatternOf(ByteRange range)
     {
-        byte[] bytes = RawText.Encode(prefix);
-        int last = Array.FindLastIndex(bytes, each => each < 0xff);
-        if (last < 0)
+        string start = RawText.Decode(range.Key.Span);
+        if (range.End.IsEmpty)
         {
-            return "\0";
+            return start;
         }
 
-        bytes[last]++;
-        return RawText.Decode(bytes.AsSpan(0, last + 1));
+        if (range == ByteRange.All)
+        {
+            return "*";
+        }
+
+        return range.End == ByteRange.WithPrefix(range.Key).End ? $"{start}*" : $"[{start}, {RawText.Decode(range.End.Span)})";
     }
 
     private async Task ChangeAsync(RolePermissions change, Func<Access, Access, Access> combine, CancellationToken cancel)
@@ -127,35 +127,33 @@ public sealed class GatewayAuth(Gateway gateway) : IAuthApi
             var range = RangeOf(pattern);
             var before = known.GetValueOrDefault(range);
             var after = combine(before, (change.Read.Contains(pattern) ? Access.Read : 0) | (change.Write.Contains(pattern) ? Access.Write : 0));
-            var (key, end) = (KeyMessages.Bytes(range.Start), KeyMessages.Bytes(range.End));
             if (after == 0 && before != 0)
             {
-                var request = new AuthRoleRevokePermissionRequest { Role = change.Role, Key = key, RangeEnd = end };
+                var request = new AuthRoleRevokePermissionRequest { Role = change.Role, Key = range.Key, RangeEnd = range.End };
                 await SendAsync("role/revoke", request, cancel);
             }
             else if (after != before)
             {
-                var permission = new KeyPermission { PermType = TypeOf(after), Key = key, RangeEnd = end };
+                var permission = new KeyPermission { PermType = TypeOf(after), Key = range.Key, RangeEnd = range.End };
                 await SendAsync("role/grant", new AuthRoleGrantPermissionRequest { Name = change.Role, Perm = permission }, cancel);
             }
         }
     }
 
-    private async Task<Dictionary<KeyRange, Access>> PermissionsAsync(string role, CancellationToken cancel)
+    private async Task<Dictionary<ByteRange, Access>> PermissionsAsync(string role, CancellationToken cancel)
     {
         try
         {
             var call = new V3Call("auth/role/get", new AuthRoleRequest { Role = role });
             return (await gateway.CallAsync(call, AuthRoleGetResponse.Parser, cancel)).Perm.ToDictionary(ReadRange, ReadAccess);
         }
-        catch (EtcdApiException missing) when (missing.GatewayCode == FailedPrecondition)
+        catch (EtcdApiException missing) when (missing.GatewayCode == RpcCode.FailedPrecondition)
         {
             throw new EtcdApiException($"auth: Role {role} does not exist.", (int)HttpStatusCode.NotFound, missing);
         }
     }
 
-    private static KeyRange ReadRange(KeyPermission permission) =>
-        new(RawText.Decode(permission.Key.Span), permission.RangeEnd.IsEmpty ? null : RawText.Decode(permission.RangeEnd.Span));
+    private static ByteRange ReadRange(KeyPermission permission) => new(permission.Key, permission.RangeEnd);
 
     private static Access ReadAccess(KeyPermission permission) => permission.PermType switch
     {

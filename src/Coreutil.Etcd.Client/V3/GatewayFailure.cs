@@ -2,15 +2,13 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Rpc;
 
 namespace Coreutil.Etcd.Client.V3;
 
 /// <summary>Reads the failures of the gateway: JSON with a message and a code of gRPC, or plain text if the request did not reach etcd's own API.</summary>
 internal static class GatewayFailure
 {
-    /// <summary>The code of gRPC for a revision that was compacted.</summary>
-    private const int OutOfRange = 11;
-
     private const string CommonNameRefused = "CommonName of client";
     private const string CommonNameAdvice =
         "etcd's v3 gateway refuses client certificates with a common name while authentication is on: use a certificate without a common name, "
@@ -29,7 +27,7 @@ internal static class GatewayFailure
     {
         if (reply.RpcRefusal is { } refusal)
         {
-            throw Refused(refusal.Message, (int)refusal.Code, reply);
+            throw Refused(refusal.Message, refusal.Code, reply);
         }
 
         JsonDocument? answer = null;
@@ -64,7 +62,7 @@ internal static class GatewayFailure
     public static EtcdException ToKeyError(EtcdApiException refused) => new(
         refused switch
         {
-            { GatewayCode: OutOfRange } => new(EtcdErrorCode.EventIndexCleared, refused.Message, 0),
+            { GatewayCode: RpcCode.OutOfRange } => new(EtcdErrorCode.EventIndexCleared, refused.Message, 0),
             { IsDenied: true } => new(EtcdErrorCode.Unauthorized, refused.Message, 0),
             _ => new(EtcdErrorCode.RaftInternal, refused.Message, 0),
         },
@@ -75,11 +73,11 @@ internal static class GatewayFailure
         using (answer)
         {
             int code = answer.RootElement.GetProperty("code"u8).TryGetInt32(out int number) ? number : 0;
-            return Refused(ServerReason.Of(reply) ?? "", code, reply);
+            return Refused(ServerReason.Of(reply) ?? "", (RpcCode)code, reply);
         }
     }
 
-    private static EtcdApiException Refused(string message, int code, EtcdReply reply)
+    private static EtcdApiException Refused(string message, RpcCode code, EtcdReply reply)
     {
         bool isAboutLogin = MemberRefusal.IsAboutToken(message) || message.Contains("authentication failed", StringComparison.Ordinal);
         return new(message, reply.Status)

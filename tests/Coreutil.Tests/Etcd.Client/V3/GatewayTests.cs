@@ -47,6 +47,21 @@ public abstract class GatewayTests(EtcdVersion version) : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotFound, (await Assert.ThrowsAsync<EtcdApiException>(() => auth.RoleAsync("none", Cancel))).Status);
     }
 
+    [Theory]
+    [InlineData("\0", "\0", "*")]
+    [InlineData("/a", "/c", "[/a, /c)")]
+    public async Task A_range_that_another_client_has_granted_is_shown(string key, string end, string shown)
+    {
+        var gateway = new Gateway(_root);
+        var auth = new GatewayAuth(gateway);
+        await auth.CreateRoleAsync("r", Cancel);
+        var permission = new KeyPermission { Key = KeyMessages.Bytes(key), RangeEnd = KeyMessages.Bytes(end) };
+
+        await gateway.ChangeAsync(new("auth/role/grant", new AuthRoleGrantPermissionRequest { Name = "r", Perm = permission }), Cancel);
+
+        Assert.Equal([shown], (await auth.RoleAsync("r", Cancel)).Read.AsEnumerable());
+    }
+
     [Fact]
     public async Task A_user_sees_only_the_keys_of_its_role()
     {
