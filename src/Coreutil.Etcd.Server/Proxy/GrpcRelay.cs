@@ -13,9 +13,6 @@ namespace Coreutil.Etcd.Server.Proxy;
 internal sealed class GrpcRelay(
     Forwarding forwarding, ProxyEndpoints endpoints, StuckEndpoints stuck, HttpMessageInvoker http, CancellationToken stopping)
 {
-    private static readonly RpcError _tooOld =
-        new(RpcCode.Unimplemented, "proxy: the members take no gRPC from a worker: upgrade them, or use a member");
-
     public async Task HandleAsync(HttpContext context)
     {
         // The client of a stream may be silent for as long as it likes.
@@ -62,15 +59,6 @@ internal sealed class GrpcRelay(
         return null;
     }
 
-    /// <summary>The endpoint does not count as failed, because all other requests may still work there.</summary>
-    private static RpcError Explain(Exception broken, string endpoint)
-    {
-        string reason = broken.GetBaseException().Message;
-        bool lacksHttp2 = broken is HttpRequestException { HttpRequestError: HttpRequestError.VersionNegotiationError }
-            || reason.Contains("no application protocol", StringComparison.Ordinal);
-        return lacksHttp2 ? _tooOld : new(RpcCode.Unavailable, $"proxy: the call to {endpoint} has broken off: {reason}");
-    }
-
     private async Task<(RpcError? Failure, bool HasSent)> TryAsync(HttpContext context, string endpoint)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
@@ -86,7 +74,8 @@ internal sealed class GrpcRelay(
         }
         catch (Exception broken) when (broken is HttpRequestException or IOException or OperationCanceledException)
         {
-            failure = Explain(broken, endpoint);
+            // The endpoint does not count as failed, because all other requests may still work there.
+            failure = new(RpcCode.Unavailable, $"proxy: the call to {endpoint} has broken off: {broken.GetBaseException().Message}");
         }
 
         await ending.CancelAsync();

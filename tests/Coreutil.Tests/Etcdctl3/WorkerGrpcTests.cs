@@ -99,13 +99,13 @@ public sealed class WorkerGrpcTests : Etcdctl3Bench
 
     // Without rules the peer port has only HTTP/1.
     [Fact]
-    public async Task A_member_without_gRPC_for_workers_still_gets_the_other_requests()
+    public async Task A_member_whose_gRPC_fails_still_gets_the_other_requests()
     {
         await using var proxy = await StartWorkerAsync(rules: null);
         using var client = ClientOf(_worker);
         using var http = new HttpClient();
 
-        Assert.Equal(RpcCode.Unimplemented, (await RefusalOfAsync(client.GetAsync("a"))).Code);
+        Assert.Equal(RpcCode.Unavailable, (await RefusalOfAsync(client.GetAsync("a"))).Code);
 
         Assert.Contains("etcdserver", await http.GetStringAsync(new Uri(_worker, "version")), StringComparison.Ordinal);
     }
