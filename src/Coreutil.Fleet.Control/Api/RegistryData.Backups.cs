@@ -115,8 +115,7 @@ public sealed partial class RegistryData
         }
 
         ThrowIfRefused(OperationRules.WhyNotNative(snapshot), ErrorCode.TooOld);
-        int needed = request.Options == DataOptions.None ? Revisions.Release05 : Revisions.Release06;
-        ThrowIfRefused(OperationRules.HasEngine(snapshot, needed) ? null : OperationRules.TooOld, ErrorCode.TooOld);
+        ThrowIfRefused(OperationRules.HasEngine(snapshot) ? null : OperationRules.TooOld, ErrorCode.TooOld);
         var state = ClusterState.Of(snapshot);
         var (run, refusal) = new DataPlanner(state, time.GetUtcNow()).Plan(request);
         var needs = run is null ? Claims.OfDataRun(request, [request.Unit], destination: null, state) : Claims.OfDataRun(run, state);

@@ -40,7 +40,7 @@ internal static class AlertsCommand
         var overview = await (isJson ? api.ReadOverviewAsync(cancel) : WithoutQuorum.ReadOverviewAsync(api, context, cancel));
         if (overview?.Alerts is not { } alerts)
         {
-            throw new FleetApiException($"this needs a fleetd of {Revisions.Describe(Revisions.Release05)} or later: upgrade it");
+            throw new FleetApiException("this needs coreutil's fleetd: upgrade this one, or use another");
         }
 
         if (isJson)
@@ -101,7 +101,7 @@ internal static class AlertsCommand
 
     private static async Task<IAlertsApi> DemandAsync(IFleetApi api, CancellationToken cancel)
     {
-        await new FleetdRevision(api).RequireAsync(Revisions.Release05, "alerts", cancel);
+        await new NativeFleetd(api).RequireAsync("alerts", cancel);
         return api as IAlertsApi ?? throw new FleetApiException("only fleetd can change the receiver: leave out --driver=etcd");
     }
 }

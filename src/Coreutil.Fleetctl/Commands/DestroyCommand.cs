@@ -163,8 +163,7 @@ internal static class DestroyCommand
 
     private static async Task<string[]> FindStayingAsync(IFleetApi api, string app, ApplicationSettings[] units, CancellationToken cancel)
     {
-        bool hasRecords = await new FleetdRevision(api).HasAsync(Revisions.Release05, cancel);
-        var copies = hasRecords ? await api.Data.ListDataAsync(withSizes: false, cancel) : [];
+        var copies = await api.Data.ListDataAsync(withSizes: false, cancel);
         var machines = await api.ListMachinesAsync(cancel);
         var secured = units.Where(unit => unit.RouteCertificate is null).SelectMany(unit => unit.Routes).Where(route => route.IsSecure);
         return

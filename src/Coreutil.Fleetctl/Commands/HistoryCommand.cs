@@ -46,11 +46,6 @@ internal static class HistoryCommand
             throw new FleetApiException("--diff prints text: leave out -o json");
         }
 
-        if (hasDiff || app is not null)
-        {
-            await new FleetdRevision(api).RequireAsync(Revisions.Release04, hasDiff ? "--diff" : "--app", cancel);
-        }
-
         Row[] rows =
         [
             .. from deployment in await api.Operations.ListDeploymentsAsync(cancel)

@@ -76,7 +76,7 @@ internal static class LogsCommand
             {
                 if (to is not null)
                 {
-                    await new FleetdRevision(api).RequireAsync(Revisions.Release06, "--until", cancel);
+                    await new NativeFleetd(api).RequireAsync("--until", cancel);
                 }
 
                 string[] words = await ContainerPaths.ResolveAsync(api, parsed.GetRequiredValue(units), cancel);

@@ -29,7 +29,6 @@ internal static class MarkDoneCommand
                 return ExitCode.Usage;
             }
 
-            await new FleetdRevision(api).RequireAsync(Revisions.Release05, "fleetctl mark-done", cancel);
             string name = UnitName.Mangle(await app.ResolveOneAsync(api, parsed, word, cancel));
             await api.Operations.MarkDoneAsync(name, cancel);
             await session.Context.Out.WriteLineAsync($"{name} counts as done, and does not run again with this file.");

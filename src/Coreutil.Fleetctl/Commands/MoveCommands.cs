@@ -111,14 +111,8 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
     private async Task<string[]?> ListOutagesAsync(string[] ids, string[] moved) =>
         (await api.Operations.BeginAsync(new(OperationKind.Drain) { Machines = ids, Units = moved, IsDryRun = true }, cancel)).Warnings;
 
-    /// <summary>An older fleetd would ignore <c>--surge</c> in the drain itself.</summary>
     private async Task TellExtrasAsync(string[] ids, StopLimits limits)
     {
-        if (!await OperationFollower.IsOfferedAsync(api, cancel))
-        {
-            throw new FleetApiException("--surge needs a fleetd of coreutil 0.4.0 or later: upgrade it, or drain without --surge");
-        }
-
         var plan = await api.Operations.BeginAsync(new(OperationKind.Drain) { Machines = ids, Limits = limits, IsDryRun = true }, cancel);
         foreach (var move in plan.Steps)
         {

@@ -56,7 +56,6 @@ internal sealed class RebootCommand(FleetctlSession session)
             return ExitCode.Usage;
         }
 
-        await new FleetdRevision(api).RequireAsync(Revisions.Release06, "reboot", cancel);
         if (parsed.GetValue(_abort))
         {
             await api.Operations.AbortAsync(Operation.LastReboot, cancel);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
@@ -16,8 +17,8 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleetctl.Commands;
 
 /// <summary>
-/// Asks the engine to restart units one after the other. In a cluster with an upstream or an older fleetd, and for a global unit that fleet
-/// has not launched, this command takes the steps itself.
+/// Asks the engine to restart units one after the other. In a cluster with fleet 1.0, and for a global unit that fleet has not launched,
+/// this command takes the steps itself.
 /// </summary>
 internal static class RestartCommand
 {
@@ -84,21 +85,15 @@ internal static class RestartCommand
             using var arguments = new UnitArguments(api, context) { IsOfApp = request.IsOfApp, DesiredState = "launched" };
             var (names, _) = await arguments.CreateAsync(request.Units, isReplacing: false, [], cancel);
             var availability = await api.ReadAvailabilityAsync(cancel);
-            if (availability is not { HasOperations: true } || await HasIdleGlobalAsync(api, names, cancel))
+            var restarts = new UnitRestarts(api, context, request.Policy, request.Limits, restartOn);
+            if (availability is not { HasRestarts: true })
             {
-                var engine = availability?.HasRestarts == true ? new InstanceRestart(api, context, request.Limits, request.Policy) : null;
-                var restarts = new UnitRestarts(api, context, request.Policy, request.Limits, restartOn, engine);
                 return await restarts.RunAsync(names, availability, cancel);
             }
 
-            var run = new StartRun(api, context, request.Policy, cancel);
-            foreach (string[] units in names.Chunk(OperationRequest.MaxUnits))
-            {
-                var restart = new OperationRequest(OperationKind.Restart) { Units = units, Limits = request.Limits };
-                await run.RunAsync(restart with { OnlyServices = request.IsWholeApp });
-            }
-
-            return request.Policy.IsWatching ? await FinalState.JudgeAsync(api, context, names, cancel) : ExitCode.Success;
+            var idle = await FindIdleGlobalsAsync(api, names, cancel);
+            int code = await RestartByEngineAsync(api, context, request, names.RemoveAll(idle.Contains), cancel);
+            return code == ExitCode.Success ? await restarts.RunAsync(idle, availability, cancel) : code;
         }
         catch (UnitCreationException failure)
         {
@@ -110,6 +105,19 @@ internal static class RestartCommand
         }
 
         return ExitCode.Failure;
+    }
+
+    private static async Task<int> RestartByEngineAsync(
+        IFleetApi api, AppletContext context, Request request, ImmutableArray<string> names, CancellationToken cancel)
+    {
+        var run = new StartRun(api, context, request.Policy, cancel);
+        foreach (string[] units in names.Chunk(OperationRequest.MaxUnits))
+        {
+            var restart = new OperationRequest(OperationKind.Restart) { Units = units, Limits = request.Limits };
+            await run.RunAsync(restart with { OnlyServices = request.IsWholeApp });
+        }
+
+        return request.Policy.IsWatching && !names.IsEmpty ? await FinalState.JudgeAsync(api, context, names, cancel) : ExitCode.Success;
     }
 
     /// <summary>The restart of a whole application runs no command again, and starts no unit that a user has stopped.</summary>
@@ -130,16 +138,17 @@ internal static class RestartCommand
         return services.Length > 0 ? services : throw new FleetApiException($"{app.Name} has no launched service: name a unit to start it");
     }
 
-    private static async Task<bool> HasIdleGlobalAsync(IFleetApi api, IEnumerable<string> names, CancellationToken cancel)
+    private static async Task<List<string>> FindIdleGlobalsAsync(IFleetApi api, IEnumerable<string> names, CancellationToken cancel)
     {
+        var idle = new List<string>();
         foreach (string name in names)
         {
             if (await api.FindUnitAsync(name, cancel) is { DesiredState: not "launched" } unit && UnitWaiter.IsGlobal(unit))
             {
-                return true;
+                idle.Add(name);
             }
         }
 
-        return false;
+        return idle;
     }
 }

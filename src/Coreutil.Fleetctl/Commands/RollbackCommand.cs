@@ -6,7 +6,6 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
-using Coreutil.Fleetctl.Older;
 using Coreutil.Fleetctl.Operations;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
@@ -117,35 +116,7 @@ internal static class RollbackCommand
         string[]? selected = word is null ? null : [.. Select(deployment, word, request.App).Select(change => change.Unit).Distinct()];
         request = request with { App = deployment.Plan.App, Undoes = deployment.Number, Units = selected };
         string? warning = FindWarning(deployment, word);
-        if (await new FleetdRevision(api).HasAsync(Revisions.Release05, cancel))
-        {
-            return await new DeployRun(api, context) { Warning = warning, Send = api.Operations.RollBackAsync }.RunAsync(request, cancel);
-        }
-
-        var planned = await OlderRollback.PlanAsync(api, context.Error, deployment, request, cancel);
-        return await new DeployRun(api, context) { Warning = warning }.RunAsync(planned, cancel);
-    }
-
-    /// <summary>
-    /// Warns the user of "deploy || rollback". Refused files may never have reached the cluster, so nothing shows whether there were
-    /// any. Only a user who gives the number certainly means this deployment.
-    /// </summary>
-    private static string? FindWarning(Deployment undone, string? word)
-    {
-        if (word == $"{undone.Number}" || undone.Progress is not { Phase: OperationPhase.Done, Error: null })
-        {
-            return null;
-        }
-
-        string units = word is null ? "" : $" of {word}";
-        string kind = undone.Plan switch
-        {
-            { Undoes: { } earlier } => $" (the rollback of {earlier})",
-            { Secret: { } secret } => $" (a new value of {secret.To.Name})",
-            _ => "",
-        };
-        return $"This rollback undoes the last good release{units}, deployment {undone.Number}{kind}. "
-            + "If deploy has refused files since, they changed nothing and need no rollback.";
+        return await new DeployRun(api, context) { Warning = warning, Send = api.Operations.RollBackAsync }.RunAsync(request, cancel);
     }
 
     private static async Task<Deployment> FindAsync(IFleetApi api, string? word, string? app, CancellationToken cancel)
@@ -194,9 +165,8 @@ internal static class RollbackCommand
             return ExitCode.Success;
         }
 
-        string? id = await OperationFollower.IsOfferedAsync(api, cancel) ? DeploymentStatus.IdOf(deployment.Number) : null;
         await api.Operations.AbortDeploymentAsync(deployment.Number, cancel);
-        var phase = await new DeployRun(api, context).FollowAsync(deployment with { Operation = id }, request: null, cancel);
+        var phase = await new DeployRun(api, context).FollowAsync(deployment, request: null, cancel);
         return phase == OperationPhase.Restored ? ExitCode.Success : ExitCode.Failure;
     }
 }

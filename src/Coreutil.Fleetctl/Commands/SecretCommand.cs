@@ -129,7 +129,7 @@ internal static class SecretCommand
         void Add(int line, string note) => notes.Add($"Note: in line {line} of {secret} {note}.");
     }
 
-    /// <summary>The machines do not refuse such a file, because units of 0.4.0 may run with one.</summary>
+    /// <summary>The machines do not refuse such a file, because a stored unit may run with one.</summary>
     private static bool HasVariableInOtherEncoding(byte[] value)
     {
         foreach (var line in value.AsSpan().Split((byte)'\n'))
@@ -160,14 +160,8 @@ internal static class SecretCommand
         return pairs.Count(pair => pair[1] == "-") > 1 ? "Only one value can come from standard input" : null;
     }
 
-    /// <summary>An older fleetd is not asked, because it would ignore the dry run and set the values.</summary>
     private static async Task CheckValuesAsync(IFleetApi api, AppletContext context, SecretsRequest trial, CancellationToken cancel)
     {
-        if (!await new FleetdRevision(api).HasAsync(Revisions.Release06, cancel))
-        {
-            return;
-        }
-
         try
         {
             await AdmissionCheck.WarnAsync(context, (await api.Secrets.SetSecretsAsync(trial, cancel)).Warnings);
@@ -209,7 +203,7 @@ internal static class SecretCommand
 
         if (values.ToArray() is not [var (name, value)])
         {
-            throw new FleetApiException("a fleetd of the cluster is too old for several values: upgrade it, or set one at a time");
+            throw new FleetApiException("several values need an engine, and coreutil's fleetd on all machines: set one at a time");
         }
 
         var receipt = await api.Secrets.StoreSecretAsync(name, new(value), cancel);

@@ -17,7 +17,6 @@ internal sealed class StatusFailover(IFleetApi api, AppletContext context, AppUn
 {
     public async Task<int> PrintAsync(string? machine, bool isJson, CancellationToken cancel)
     {
-        await new FleetdRevision(api).RequireAsync(Revisions.Release06, "--failover", cancel);
         var found = machine is null ? null : MachineDirectory.Of(await api.ListMachinesAsync(cancel), absences: null).Find(machine);
         if (found is { Machine: null })
         {

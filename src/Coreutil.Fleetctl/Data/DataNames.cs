@@ -16,7 +16,7 @@ internal sealed class DataNames(IFleetApi api, string? app, DataCopy[] copies, M
 
     public static async Task<DataNames> ReadAsync(IFleetApi api, string? app, bool withSizes, CancellationToken cancel)
     {
-        await new FleetdRevision(api).RequireAsync(XFleetRequirements.RevisionOfData, "'fleetctl data'", cancel);
+        await new NativeFleetd(api).RequireAsync("'fleetctl data'", cancel);
         var all = await api.Data.ListDataAsync(withSizes, cancel);
         var own = all.Where(copy => app is null || copy.Users.Any(user => user.App == app)).Select(copy => copy.Data).ToHashSet();
         var known = MachineDirectory.Of(await api.ListMachinesAsync(cancel), await api.FindAbsencesAsync(cancel)).Machines;

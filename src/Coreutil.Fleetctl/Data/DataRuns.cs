@@ -35,11 +35,6 @@ internal sealed class DataRuns(IFleetApi api, AppletContext context, DataNames n
     /// <exception cref="FleetApiException">The run is refused, or has failed.</exception>
     public async Task<DataRun> RunAsync(DataRequest request)
     {
-        if (request.Options != DataOptions.None)
-        {
-            await new FleetdRevision(api).RequireAsync(Revisions.Release06, "this option", cancel);
-        }
-
         var run = await new WaitingLine(api, context).SendAsync(() => api.Data.BeginDataRunAsync(request, cancel), cancel);
         if (run.Steps.Length == 0 && request.MachineId is not null)
         {

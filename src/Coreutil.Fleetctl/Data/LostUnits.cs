@@ -21,7 +21,6 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
     /// </summary>
     public async Task<bool> RestoreAsync(Func<string, DataRequest> requestOf)
     {
-        await new FleetdRevision(api).RequireAsync(Revisions.Release06, "--lost", cancel);
         var jobs = (await api.ListUnitsAsync(cancel)).ToDictionary(unit => unit.Name, JobOf);
         var absent = await ListAbsentAsync(jobs);
         var answering = (await api.ListMachinesAsync(cancel)).Select(machine => machine.Id).Except(absent.Select(one => one.Machine));

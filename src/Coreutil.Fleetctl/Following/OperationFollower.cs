@@ -30,7 +30,7 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     /// <summary>True if <see cref="OnStep"/> gets a step as soon as it begins.</summary>
     public bool IncludesCurrent { get; init; }
 
-    /// <summary>True if the cluster has an engine for all operations. The folder Older has the ways for other clusters.</summary>
+    /// <summary>True if the cluster has an engine for all operations. The folder Older has the ways for a cluster with fleet 1.0.</summary>
     public static async Task<bool> IsOfferedAsync(IFleetApi api, CancellationToken cancel) =>
         await api.ReadAvailabilityAsync(cancel) is { HasOperations: true };
 

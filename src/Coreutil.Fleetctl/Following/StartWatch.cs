@@ -45,7 +45,7 @@ internal sealed class StartWatch
     /// <summary>A oneshot unit is expected to end.</summary>
     public bool IsOneshot { get; init; }
 
-    /// <summary>The API tells how a start has ended, unless the unit's machine is too old for that.</summary>
+    /// <summary>The API tells how a start has ended, unless the unit's machine has fleet 1.0.</summary>
     public bool HasResults { get; init; }
 
     /// <summary>How long the unit must stay active.</summary>

@@ -91,18 +91,6 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         return unit;
     }
 
-    /// <summary>Waits until the machine launches a unit whose desired state was "launched" all along.</summary>
-    /// <exception cref="UnitWaitException">Somebody has stopped or destroyed the unit, or the number of attempts is exceeded.</exception>
-    public async Task WaitForRelaunchAsync(string name, WaitPolicy policy, CancellationToken cancel)
-    {
-        var unit = await UntilAsync(
-            name, now => now.CurrentState == "launched" || now.DesiredState != "launched", policy, "launched", cancel, mustExist: true);
-        if (unit.DesiredState != "launched")
-        {
-            throw new UnitWaitException($"somebody has stopped {name} during its restart");
-        }
-    }
-
     public async Task TellReachedAsync(UnitEntry unit, string state, CancellationToken cancel)
     {
         string where = state != "inactive" && unit.MachineId is { Length: > 0 } id ? $" on {await NameMachineAsync(id, cancel)}" : "";
@@ -125,7 +113,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         var watch = new StartWatch
         {
             IsOneshot = IsOneshot(unit),
-            HasResults = IsOneshot(unit) && await _turns.RunAsync(() => new FleetdRevision(api).HasAsync(Revisions.Release06, cancel)),
+            HasResults = IsOneshot(unit) && await _turns.RunAsync(() => new NativeFleetd(api).IsNativeAsync(cancel)),
             Length = policy.Watch,
             Before = before,
             IsRestarted = isRestarted,

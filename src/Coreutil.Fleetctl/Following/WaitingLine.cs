@@ -11,7 +11,7 @@ namespace Coreutil.Fleetctl.Following;
 /// <summary>Repeats a request while another operation has what it needs. Each request keeps the command's place in the queue.</summary>
 internal sealed class WaitingLine(IFleetApi api, AppletContext context)
 {
-    /// <summary>A request that names nothing to wait for makes no progress by being repeated. Before 0.6.0, none names it.</summary>
+    /// <summary>A request that names nothing to wait for makes no progress by being repeated.</summary>
     private const int MostBlindRetries = 5;
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
@@ -100,7 +100,7 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
     private async Task WaitAsync(Blocker? blocker, string? reason, CancellationToken cancel)
     {
         _blindRetries = blocker is null ? _blindRetries + 1 : 0;
-        if (_blindRetries > MostBlindRetries && await api.ReadAvailabilityAsync(cancel) is { Revision: >= Revisions.Release06 })
+        if (_blindRetries > MostBlindRetries)
         {
             throw new FleetApiException($"{reason}") { Advice = "Nothing has begun. 'fleetctl status' shows the state of etcd." };
         }

@@ -48,9 +48,8 @@ internal static class ExecCommand
                 var inspection = connection.DemandInspection();
                 string? asUser = parsed.GetValue(user);
                 byte[] start = WriteStart(program, hasTerminal, context);
-                var (needed, feature) = asUser is null ? (Revisions.Release04, "exec") : (Revisions.Release05, "exec --user");
                 var locator = new UnitLocator(connection.Api, all[0], parsed.GetValue(machine), app, parsed);
-                var (name, machineId) = await locator.LocateAsync(needed, feature, cancel);
+                var (name, machineId) = await locator.LocateAsync(cancel);
                 await using var channel = await Observation.AskAsync(
                     limit => inspection.OpenExecAsync(name, machineId, asUser, limit), context.Time, cancel);
                 return await new RemoteCommand(channel, context).RunAsync(start, hasTerminal, cancel);

@@ -74,7 +74,7 @@ internal static class ForwardCommand
         {
             try
             {
-                var (unit, machineId) = await locator.LocateAsync(Revisions.Release05, "forward", cancel);
+                var (unit, machineId) = await locator.LocateAsync(cancel);
                 return await Observation.AskAsync(limit => inspection.OpenPortAsync(unit, machineId, limit), time, cancel);
             }
             catch (FleetApiException failure) when (SshException.FindIn(failure) is not null && attempt < connection.Ssh.Choices.Length)

@@ -4,7 +4,6 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Selection;
-using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -13,14 +12,10 @@ namespace Coreutil.Fleetctl.Inspection;
 /// <summary>Finds the one unit that the word of <c>exec</c> or <c>forward</c> means at present, and its machine.</summary>
 internal sealed class UnitLocator(IFleetApi api, string word, string? machine, AppOption app, ParseResult parsed)
 {
-    private readonly FleetdRevision _revision = new(api);
-
-    /// <param name="needed">The revision that fleetd needs for the feature.</param>
-    public async Task<(string Unit, string MachineId)> LocateAsync(int needed, string feature, CancellationToken cancel)
+    public async Task<(string Unit, string MachineId)> LocateAsync(CancellationToken cancel)
     {
         try
         {
-            await _revision.RequireAsync(needed, feature, cancel);
             var machines = await MachineFilter.ReadAsync(api, machine, cancel);
             string unit = await app.FindAsync(api, parsed, cancel) is { } own ? FindService(own, word) : word;
             var target = await FindTargetAsync(api, unit, machines, cancel);

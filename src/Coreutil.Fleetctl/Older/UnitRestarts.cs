@@ -17,9 +17,7 @@ internal delegate Task<int> RestartOn(string machineId, string unit, Cancellatio
 /// Restarts a unit, and waits for the result. The start follows the end of the stop. Upstream fleetctl does not wait for that, so a service
 /// often continues without a restart.
 /// </summary>
-/// <param name="engine">Null if the cluster's engine cannot restart units.</param>
-internal sealed class UnitRestarts(
-    IFleetApi api, AppletContext context, WaitPolicy policy, StopLimits limits, RestartOn restartOn, InstanceRestart? engine)
+internal sealed class UnitRestarts(IFleetApi api, AppletContext context, WaitPolicy policy, StopLimits limits, RestartOn restartOn)
 {
     private readonly UnitWaiter _waiter = new(api, context);
 
@@ -53,9 +51,10 @@ internal sealed class UnitRestarts(
             return unit.DesiredState == "launched" ? ExitCode.Failure : ExitCode.Success;
         }
 
-        if (UnitWaiter.IsJob(unit))
+        // Only a restart by the engine lets a job run again. The launch of a job that has run does nothing.
+        if (UnitWaiter.IsJob(unit) && await api.Operations.ListRunsAsync(name, cancel) is [{ Last: not null }])
         {
-            unit = await PrepareJobAsync(unit, cancel);
+            throw new UnitWaitException($"a fleetd of the cluster is too old to run {name} again: destroy and start it");
         }
 
         var before = await StopAndLaunchAsync(unit, cancel);
@@ -67,39 +66,10 @@ internal sealed class UnitRestarts(
         return ExitCode.Success;
     }
 
-    /// <summary>
-    /// Only a restart by the engine lets a job run again, and the engine restarts only launched units. The launch of a job that has run
-    /// does nothing.
-    /// </summary>
-    private async Task<UnitEntry> PrepareJobAsync(UnitEntry unit, CancellationToken cancel)
-    {
-        bool hasRun = await api.Operations.ListRunsAsync(unit.Name, cancel) is [{ Last: not null }];
-        if (!hasRun || (engine is not null && unit is { CurrentState: "launched", DesiredState: "launched" }))
-        {
-            return unit;
-        }
-
-        if (engine is null)
-        {
-            throw new UnitWaitException($"a fleetd of the cluster is too old to run {unit.Name} again: destroy and start it");
-        }
-
-        await api.PutUnitAsync(unit.Name, "launched", null, cancel);
-        return await _waiter.WaitForStateAsync(unit.Name, "launched", policy, cancel);
-    }
-
     /// <summary>Returns the unit's state between its stop and its start.</summary>
     private async Task<UnitStateEntry?> StopAndLaunchAsync(UnitEntry unit, CancellationToken cancel)
     {
         bool isStopping = unit.CurrentState == "launched";
-        if (engine is not null && isStopping && unit.DesiredState == "launched")
-        {
-            var stopped = await engine.StopAsync(unit.Name, unit.MachineId!, cancel);
-            await _waiter.TellReachedAsync(unit, "loaded", cancel);
-            await _waiter.WaitForRelaunchAsync(unit.Name, policy, cancel);
-            return stopped;
-        }
-
         return await UnitTargets.KeepLaunchedAsync(api, context, isStopping ? [unit.Name] : [], async () =>
         {
             if (isStopping)
@@ -120,11 +90,7 @@ internal sealed class UnitRestarts(
         var machines = await MachineCommands.FindAsync(api, unit, MachineFilter.All, cancel);
         foreach (string machine in machines.OrderBy(id => !downOn.Contains(id)))
         {
-            if (engine is not null && unit.DesiredState == "launched")
-            {
-                await _waiter.WaitForStartAsync(unit, machine, await engine.StopAsync(unit.Name, machine, cancel), policy, cancel);
-            }
-            else if (await api.RestartOnAsync(unit.Name, machine, cancel) || await TryRestartOverSshAsync(unit.Name, machine, cancel))
+            if (await api.RestartOnAsync(unit.Name, machine, cancel) || await TryRestartOverSshAsync(unit.Name, machine, cancel))
             {
                 var before = states.FirstOrDefault(state => state.MachineId == machine);
                 await _waiter.WaitForStartAsync(unit, machine, before, policy, cancel, isRestarted: true);

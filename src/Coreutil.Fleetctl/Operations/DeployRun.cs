@@ -9,9 +9,7 @@ using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
-using Coreutil.Fleetctl.Older;
 using Coreutil.Fleetctl.Selection;
-using Coreutil.Fleetctl.Sessions;
 
 namespace Coreutil.Fleetctl.Operations;
 
@@ -38,16 +36,6 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
 
     public async Task<int> RunAsync(DeployRequest request, CancellationToken cancel)
     {
-        if (request.WithTexts || request.Remove.Length > 0)
-        {
-            await new FleetdRevision(api).RequireAsync(Revisions.Release04, request.WithTexts ? "--diff" : "removing units", cancel);
-        }
-
-        if (request.IsSurge)
-        {
-            await new FleetdRevision(api).RequireAsync(Revisions.Release03, "--surge", cancel);
-        }
-
         var send = Send ?? api.Operations.DeployAsync;
         return await ShowAsync(await new WaitingLine(api, context).SendAsync(() => send(request, cancel), cancel), request, cancel);
     }
@@ -140,10 +128,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             OnStatus = TellTroubleAsync,
             OnStep = step => hasFailed ? Task.CompletedTask : context.Out.WriteLineAsync(Describe(step)),
         };
-        var read = deployment.Operation is { } id
-            ? limit => api.Operations.ReadAsync(id, limit)
-            : OlderOperations.Follow(api.Operations, deployment, request);
-        var end = _end = await follower.FollowAsync(read, cancel);
+        var end = _end = await follower.FollowAsync(limit => api.Operations.ReadAsync(DeploymentStatus.IdOf(number), limit), cancel);
         await TellDataAsync(deployment, request, cancel);
         if (hasFailed)
         {

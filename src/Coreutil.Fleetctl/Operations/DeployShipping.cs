@@ -31,7 +31,6 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
             await shipment.Pins.CheckAsync(unit.Build!, cancel);
         }
 
-        await RequireFleetdAsync(units, request, cancel);
         await WarnAsync(units, request.App, cancel);
         try
         {
@@ -105,24 +104,6 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
             }
 
             return request with { Files = [.. files] };
-        }
-    }
-
-    private async Task RequireFleetdAsync(List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
-    {
-        if (request.IsPruning || units.Exists(unit => InstanceCount.Read(unit.File) is not null))
-        {
-            await shipment.Revision.RequireAsync(Revisions.Release04, request.IsPruning ? "--prune" : "Instances=", cancel);
-        }
-
-        if (request is not { Expire: null, Message: null })
-        {
-            await shipment.Revision.RequireAsync(Revisions.Release06, request.Expire is null ? "--message" : "--expire", cancel);
-        }
-
-        if (request.IsIsolated == true && await api.ReadAvailabilityAsync(cancel) is not { IsolatesPreviews: true })
-        {
-            throw new FleetApiException("this fleetd is too old for --isolated: upgrade it to coreutil 0.7.0, or use a newer one");
         }
     }
 

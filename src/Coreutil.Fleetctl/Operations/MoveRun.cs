@@ -5,7 +5,6 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
-using Coreutil.Fleetctl.Older;
 using Coreutil.Fleetctl.Selection;
 
 namespace Coreutil.Fleetctl.Operations;
@@ -26,11 +25,11 @@ public sealed class MoveRun(
     /// <exception cref="FleetApiException">The drain is halted or was ended, or a move takes too long.</exception>
     public async Task<OperationStatus> DrainAsync(string[] ids)
     {
-        var read = await OperationFollower.IsOfferedAsync(api, cancel)
-            ? await BeginDrainAsync(ids)
-            : await OlderOperations.DrainAsync(api, ids, limits, cancel);
+        var request = new OperationRequest(OperationKind.Drain) { Machines = ids, Limits = limits };
+        var begun = await new WaitingLine(api, context).SendAsync(() => api.Operations.BeginAsync(request, cancel), cancel);
+        await AdmissionCheck.WarnAsync(context, begun.Warnings);
         var follower = Follow("The drain continues in the cluster until 'fleetctl undrain'.", step => ids.Contains(step.From));
-        var status = await follower.FollowAsync(read, cancel);
+        var status = await follower.FollowAsync(limit => api.Operations.ReadAsync(begun.Id, limit), cancel);
         return status.Reason switch
         {
             null or { Code: ReasonCode.UnitsStay or ReasonCode.MachineLost } => status,
@@ -46,9 +45,7 @@ public sealed class MoveRun(
     public async Task<int> RebalanceAsync(int most)
     {
         var follower = Follow("The rebalance ends with the present move.", _ => true);
-        var status = await OperationFollower.IsOfferedAsync(api, cancel)
-            ? await follower.RunAsync(api, new(OperationKind.Rebalance) { Count = most, Limits = limits }, cancel)
-            : await follower.FollowAsync(await new OlderRebalance(api, limits, most).BeginAsync(cancel), cancel);
+        var status = await follower.RunAsync(api, new(OperationKind.Rebalance) { Count = most, Limits = limits }, cancel);
         if (status.Reason is not { } reason)
         {
             return status.Steps.Length;
@@ -62,14 +59,6 @@ public sealed class MoveRun(
     }
 
     private static string Legend(string? id, ImmutableArray<MachineEntry> machines) => MachineLegend.Of($"{id}", machines, isFull: false);
-
-    private async Task<StatusReader> BeginDrainAsync(string[] ids)
-    {
-        var request = new OperationRequest(OperationKind.Drain) { Machines = ids, Limits = limits };
-        var begun = await new WaitingLine(api, context).SendAsync(() => api.Operations.BeginAsync(request, cancel), cancel);
-        await AdmissionCheck.WarnAsync(context, begun.Warnings);
-        return limit => api.Operations.ReadAsync(begun.Id, limit);
-    }
 
     private OperationFollower Follow(string advice, Func<OperationStep, bool> isOwn) => new(context, advice, limits.Timeout + _margin)
     {

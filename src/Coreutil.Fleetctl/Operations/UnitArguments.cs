@@ -146,7 +146,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         return text;
     }
 
-    /// <summary>Refuses a faulty container, and a file that the fleetd is too old for, before any unit is created.</summary>
+    /// <summary>Refuses a faulty container, and a file that fleet 1.0 must not get, before any unit is created.</summary>
     private async Task CheckAheadAsync(IEnumerable<string> arguments, bool isReplacing, CancellationToken cancel)
     {
         foreach (string argument in arguments)
@@ -223,7 +223,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         try
         {
             var local = ReadLocal(Path.GetFileName(path), path);
-            return local is not null && !await _shipment.Revision.HasAsync(RevisionMark.FindNeeded(local.File).Revision, cancel);
+            return local is not null && await _shipment.Fleetd.FindIgnoredAsync(local.File, cancel) is not null;
         }
         catch (UnitCreationException)
         {
@@ -252,7 +252,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
                 throw new UnitCreationException(contradiction);
             }
 
-            await _shipment.Revision.RequireAsync(source.File, cancel);
+            await _shipment.Fleetd.RequireAsync(source.File, cancel);
             var file = await ShipAsync(source, cancel);
             await new WaitingLine(api, context).SendAsync(() => api.PutUnitAsync(name, "inactive", file.Options, cancel), cancel);
         }

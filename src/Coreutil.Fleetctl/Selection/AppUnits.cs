@@ -21,7 +21,6 @@ public sealed class AppUnits(string app, ImmutableArray<string> units)
     /// <exception cref="FleetApiException">The fleetd knows no applications.</exception>
     public static async Task<AppEntry[]> ListAsync(IFleetApi api, CancellationToken cancel)
     {
-        await new FleetdRevision(api).RequireAsync(Revisions.Release04, "--app", cancel);
         return await api.Operations.ListAppsAsync(cancel);
     }
 

@@ -58,7 +58,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
             _pulled[name] = found;
         }
 
-        await WarnOfUnkeptDataAsync(unit, file, written ?? file, found.Volumes, cancel);
+        WarnOfUnkeptData(unit, file, written ?? file, found.Volumes);
         if (isLocal || answer.Digest is not null)
         {
             return found.Image.AddTo(file);
@@ -185,7 +185,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     }
 
     /// <summary>A file with <c>ImageVolumes=</c> has made its choice.</summary>
-    private async Task WarnOfUnkeptDataAsync(string unit, UnitFile file, UnitFile written, string[] declared, CancellationToken cancel)
+    private void WarnOfUnkeptData(string unit, UnitFile file, UnitFile written, string[] declared)
     {
         if (file.Value(XFleetRequirements.Section, "ImageVolumes") is { Length: > 0 })
         {
@@ -205,10 +205,6 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
             else if (settings.Backup is not null)
             {
                 Warn($"{subject}, which its backups leave out: add Volume=NAME:{path}, or ImageVolumes=discard if it may be lost");
-            }
-            else if (!await new FleetdRevision(api).HasAsync(Revisions.Release05, cancel))
-            {
-                Warn($"{subject}, which each start finds empty: add Volume=NAME:{path}, or Tmpfs={path} if it may be lost");
             }
             else if (settings.IsJob)
             {

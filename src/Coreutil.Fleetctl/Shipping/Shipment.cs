@@ -16,7 +16,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     private readonly PackedPaths _paths = new(context);
     private readonly HashSet<string> _delivered = new(StringComparer.Ordinal);
 
-    public FleetdRevision Revision { get; } = new(api);
+    public NativeFleetd Fleetd { get; } = new(api);
 
     public ImagePins Pins { get; init; } = new(api, context, pushesImages);
 
@@ -31,7 +31,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     /// <exception cref="FleetApiException">The fleetd is too old for the file, or a path or the image cannot be packed.</exception>
     public async Task<UnitFile> PrepareAsync(LocalUnit unit, CancellationToken cancel)
     {
-        await Revision.RequireAsync(unit.File, cancel);
+        await Fleetd.RequireAsync(unit.File, cancel);
         var packed = _paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel);
         return await Pins.PinAsync(unit.Name, packed, cancel, unit.Build, unit.Written);
     }
@@ -44,7 +44,7 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
             return await PrepareAsync(unit, cancel);
         }
 
-        await Revision.RequireAsync(unit.File, cancel);
+        await Fleetd.RequireAsync(unit.File, cancel);
         var packed = _paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel);
         return await Pins.GuessAsync(unit.Name, packed, unit.Build!, keepsImage, cancel);
     }

@@ -65,11 +65,6 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
 
     private (DataRun?, string?) PlanAtHome(DataRequest request, Job job, string home)
     {
-        if (_rules.WhyTooOld(request, home) is { } old)
-        {
-            return (null, $"the data of {job.Name} is on {_rules.Label(home)}, and {old}");
-        }
-
         DataStep[] steps = request.Kind == DataRunKind.Verify
             ? [Step(DataAction.Verify, job, home)]
             : [Step(DataAction.Prepare, job, home), Step(DataAction.Backup, job, home)];
@@ -89,7 +84,7 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
         bool stays = canStay && (request.MachineId ?? from) == from;
         var group = stays ? FindSharers(job, from!) : FindGroup(job);
         Job[] owners = [.. group.Where(one => IsRestored(one) || (!stays && one.Application.Backup is not null))];
-        if ((_rules.WhyNoTransfer() ?? (stays ? null : _rules.WhyTied(request, group, owners))) is { } tie)
+        if (!stays && _rules.WhyTied(request, group, owners) is { } tie)
         {
             return (null, tie);
         }
@@ -97,7 +92,7 @@ internal sealed class DataPlanner(ClusterState state, DateTimeOffset now)
         // A pin gives way to a named destination, and to the loss of its machine. A drain leaves it as it is.
         string? to = stays ? from : request.MachineId ?? Choose();
         bool mayUnpin = request.MachineId is not null || (request.Kind == DataRunKind.Restore && to is null);
-        if (mayUnpin && state.Machines.Values.All(one => one.IsEngineDisabled || one.Revision >= Revisions.Release06))
+        if (mayUnpin)
         {
             group = [.. group.Select(one => WithoutPin(one, request))];
             to ??= Choose();

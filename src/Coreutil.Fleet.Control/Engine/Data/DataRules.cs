@@ -108,15 +108,6 @@ internal sealed class DataRules(ClusterState state)
             : $"{Label(machineId)} does not answer and has no fence, so {request.Unit} may still run there: switch it off, and add --force";
     }
 
-    /// <summary>An older engine would start the stopped units again.</summary>
-    public string? WhyNoTransfer()
-    {
-        var older = state.Machines.Values.FirstOrDefault(one => one is { IsEngineDisabled: false, Revision: < Revisions.Release05 });
-        return older is null
-            ? null
-            : $"{Label(older.Id)} can become the engine, and has {Revisions.Describe(older.Revision)}: upgrade it first";
-    }
-
     public string? WhyNoReader(DataRequest request, string machineId)
     {
         if (!state.HasAgent(machineId))
@@ -135,7 +126,7 @@ internal sealed class DataRules(ClusterState state)
             return $"{source.Name} has MembersOnly=true, so no worker gets its backups";
         }
 
-        return WhyTooOld(request, machineId);
+        return null;
     }
 
     public string? WhyNoTarget(DataRequest request, Job[] owners, string machineId)
@@ -154,12 +145,6 @@ internal sealed class DataRules(ClusterState state)
         var taken = views.FirstOrDefault(view => !view.Homes.Contains(machineId) && HasOtherOwner(view, machineId));
         return taken is null ? null : $"{taken.Place} there is the data of another unit";
     }
-
-    /// <summary>An older machine would ignore the options, and report success.</summary>
-    public string? WhyTooOld(DataRequest request, string machineId) =>
-        request.Options != DataOptions.None && state.Machines[machineId].Revision is < Revisions.Release06 and var revision
-            ? $"it has {Revisions.Describe(revision)}, which lacks this option: upgrade it"
-            : null;
 
     private DataPlace? FindSharedWithSource(DataRequest request, string machineId)
     {

@@ -125,14 +125,10 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         var request = run.Request.Unit == task.Unit ? run.Request : null;
         var made = Array.FindLast(run.Steps, step => step.Unit == task.Unit && step.Result?.Snapshot is not null);
         var record = state.Backups.GetValueOrDefault(request?.Source ?? task.Unit);
-
-        // Release 0.5.0 would take the newest snapshot of any cluster.
-        bool isOlder = state.Machines.GetValueOrDefault(run.Current.Machine)?.Revision < Revisions.Release06;
-        string? newest = isOlder && record?.Snapshots is [{ Cluster: not null } own, ..] ? own.Id : null;
         task = task with
         {
             Secret = new DataRules(state).SecretOf(job, request?.Source),
-            Snapshot = made?.Result!.Snapshot!.Id ?? request?.Snapshot ?? newest,
+            Snapshot = made?.Result!.Snapshot!.Id ?? request?.Snapshot,
             LastSnapshot = record?.LastSnapshot,
         };
         if (request?.Source is not { } source)

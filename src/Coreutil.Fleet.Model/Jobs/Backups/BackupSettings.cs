@@ -13,9 +13,6 @@ public sealed record BackupSettings(string Secret, CalendarSpec Calendar, TimeSp
     /// <summary>The value of <c>BackupKeep=</c> for <see cref="Forever"/>.</summary>
     public const string Infinity = "infinity";
 
-    /// <summary>The first revision that knows these two values.</summary>
-    public const int RevisionOfWords = 7;
-
     public static readonly TimeSpan Forever = TimeSpan.MaxValue;
     public static readonly TimeSpan DefaultKeep = TimeSpan.FromDays(30);
     public static readonly TimeSpan DefaultPause = TimeSpan.FromSeconds(30);
