@@ -29,19 +29,9 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
 
     public Task ReadConfigAsync(CancellationToken cancel) => _ssh.ReadConfigAsync(cancel);
 
-    /// <exception cref="SshException">No login leads to root's shell.</exception>
-    public async Task LogInAsync(CancellationToken cancel)
-    {
-        try
-        {
-            await PassLimitAsync(async () => _shell = await RootShell.OpenAsync(_ssh, context, cancel), cancel);
-        }
-        catch (SshException failure) when (Settings.Fallback is not null)
-        {
-            await _ssh.FallBackAsync(failure.Message);
-            _shell = await OpenFallbackAsync(failure, cancel);
-        }
-    }
+    /// <exception cref="SshException">The login does not lead to root's shell.</exception>
+    public Task LogInAsync(CancellationToken cancel) =>
+        PassLimitAsync(async () => _shell = await RootShell.OpenAsync(_ssh, context, cancel), cancel);
 
     /// <summary>Calls a function of host-steps.sh as root. Its messages appear behind the host's name.</summary>
     /// <param name="token">The function gets it as NODE_TOKEN, so that no command line shows it.</param>
@@ -118,19 +108,6 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
             await context.Error.WriteLineAsync($"{Name}: waiting {_limitPause.TotalSeconds} seconds, in case 'ufw limit' has refused it");
             await Task.Delay(_limitPause, context.Time, cancel);
             await logIn();
-        }
-    }
-
-    /// <summary>If both logins fail, the user must repair the configured one.</summary>
-    private async Task<RootShell> OpenFallbackAsync(SshException ofConfigured, CancellationToken cancel)
-    {
-        try
-        {
-            return await RootShell.OpenAsync(_ssh, context, cancel);
-        }
-        catch (SshException failure)
-        {
-            throw new SshException(ofConfigured.Message, failure);
         }
     }
 }

@@ -2,13 +2,13 @@ namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>
 /// Chooses the user, the port and the known hosts of a login. What the user has typed comes first, then OpenSSH's configuration, and last
-/// <c>core</c> and port 22. Releases up to 0.6.0 ignored the configured user and port, so their login stays as a fallback.
+/// <c>core</c> and port 22.
 /// </summary>
 /// <param name="readConfig">Gets a host and the typed user, or null.</param>
 /// <param name="home">Replaces the tilde that an older ssh leaves in its paths.</param>
 internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<OpenSshConfig>> readConfig, string home)
 {
-    /// <summary>Returns the settings with the logins for their tunnel.</summary>
+    /// <summary>Returns the settings with the login for their tunnel.</summary>
     public async Task<SshSettings> CompleteAsync(SshSettings settings, CancellationToken cancel)
     {
         var plain = settings.Bastion;
@@ -19,17 +19,16 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
 
         var config = await readConfig(plain.Host, settings.TypedUser, cancel);
         var configured = plain with { User = settings.TypedUser ?? config.User ?? plain.User, Port = settings.TypedPort ?? config.Port };
-        var (login, fallback) = await CompleteBothAsync(configured, plain, settings, config, cancel);
-        return settings with { Bastion = login, Fallback = fallback };
+        return settings with { Bastion = await AddKnownHostsAsync(AddOptions(configured, settings, config), settings, config, cancel) };
     }
 
     /// <summary>
-    /// Returns the logins for a machine of the cluster. fleet knows it by an address, for which few users have an entry. Without one it is
+    /// Returns the login for a machine of the cluster. fleet knows it by an address, for which few users have an entry. Without one it is
     /// taken for the host of the tunnel that has this address, or else for a twin of the chosen one.
     /// </summary>
     /// <param name="choices">All hosts of the tunnel.</param>
     /// <param name="port">The typed port, or null.</param>
-    public async Task<(SshLogin Login, SshLogin? Fallback)> ForMachineAsync(
+    public async Task<SshLogin> ForMachineAsync(
         SshSettings settings, IEnumerable<SshSettings> choices, string host, int? port, CancellationToken cancel)
     {
         // The user@ of a tunnel is not typed for the machines. Only --ssh-username is, which Username has.
@@ -51,7 +50,7 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
             };
         }
 
-        return await CompleteBothAsync(configured, plain, settings, config, cancel);
+        return await AddKnownHostsAsync(AddOptions(configured, settings, config), settings, config, cancel);
     }
 
     private async Task<(SshSettings Settings, OpenSshConfig Config)> FindTwinAsync(
@@ -67,19 +66,6 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
         }
 
         return (chosen, await readConfig(chosen.Bastion.Host, chosen.TypedUser, cancel));
-    }
-
-    /// <summary>Returns the configured login, and the plain one of 0.6.0 as its fallback if the two differ.</summary>
-    private async Task<(SshLogin, SshLogin?)> CompleteBothAsync(
-        SshLogin configured, SshLogin plain, SshSettings settings, OpenSshConfig config, CancellationToken cancel)
-    {
-        var login = await AddKnownHostsAsync(AddOptions(configured, settings, config), settings, config, cancel);
-        if (configured == plain)
-        {
-            return (login, null);
-        }
-
-        return (login, await AddKnownHostsAsync(AddOptions(plain, settings, config), settings, config, cancel));
     }
 
     /// <summary>Notes the options of the configuration that change how fleetctl must call ssh.</summary>

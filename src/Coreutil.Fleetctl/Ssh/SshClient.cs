@@ -51,28 +51,13 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     public async Task ReadConfigAsync(CancellationToken cancel) =>
         Choices = [.. await Task.WhenAll(Choices.Select(settings => Logins.CompleteAsync(settings, cancel)))];
 
-    /// <summary>Keeps only the hosts that have a <see cref="SshSettings.Fallback"/>, and uses that from now on.</summary>
-    public async Task FallBackAsync(string reason)
-    {
-        Choices = [.. Choices.Where(settings => settings.Fallback is not null).Select(settings => settings.WithFallback())];
-        _chosen = 0;
-        await context.Error.WriteLineAsync(SshSettings.DescribeFallback(reason, Choices.Select(settings => settings.Bastion)));
-    }
-
     /// <summary>
     /// Runs a command with the streams of this process, and returns its exit code. An empty command opens a shell. Errors of ssh itself have the exit code 255.
     /// </summary>
     /// <param name="port">Null unless the user has typed one.</param>
     public async Task<int> RunAsync(string host, int? port, bool isForwardingAgent, string command, CancellationToken cancel)
     {
-        // The command itself cannot be the trial, because its exit code does not tell whether it has run.
-        var (login, fallback) = await Logins.ForMachineAsync(Settings, Choices, host, port, cancel);
-        if (fallback is not null && await TryLoginAsync(login, cancel) is { } reason)
-        {
-            await context.Error.WriteLineAsync(SshSettings.DescribeFallback(reason, fallback));
-            login = fallback;
-        }
-
+        var login = await Logins.ForMachineAsync(Settings, Choices, host, port, cancel);
         using var process = Start(Settings.CommandOn(login, isForwardingAgent, context.IsInputTerminal, command), isPiped: false);
         await process.WaitForExitAsync(cancel);
         return process.ExitCode;
@@ -132,15 +117,6 @@ internal sealed class SshClient(ImmutableArray<SshSettings> choices, AppletConte
     {
         CloseForward();
         _askDirectory?.Delete(recursive: true);
-    }
-
-    /// <summary>Returns null if the login works.</summary>
-    private async Task<string?> TryLoginAsync(SshLogin login, CancellationToken cancel)
-    {
-        var arguments = Settings.CommandOn(login, isForwardingAgent: false, isTerminal: false, "exit");
-        using var trial = StartTunnel(Settings, arguments, login.Host);
-        trial.Input.Close();
-        return await trial.WaitForExitAsync(cancel) == OwnFailure ? $"ssh could not log in to {login}" : null;
     }
 
     /// <summary>

@@ -41,9 +41,6 @@ internal sealed record SshSettings
         init;
     }
 
-    /// <summary>The login of 0.6.0, or null if that is the same.</summary>
-    public SshLogin? Fallback { get; init; }
-
     public string? TypedUser => UserOf(Tunnel) ?? Username;
 
     public int? TypedPort => TypedAddress.Port;
@@ -63,14 +60,6 @@ internal sealed record SshSettings
             ? (address[..colon].Trim('[', ']'), port)
             : (address.Trim('[', ']'), null);
     }
-
-    /// <summary>Returns the warning that comes before the logins of 0.6.0 are tried.</summary>
-    public static string DescribeFallback(string reason, params IEnumerable<SshLogin> logins) =>
-        $"WARNING: {reason}\nWARNING: trying {string.Join(", ", logins)}, which ignores User and Port of ssh's configuration";
-
-    /// <summary>Returns these settings with the login of 0.6.0, as if the user had typed it.</summary>
-    public SshSettings WithFallback() =>
-        Fallback is null ? this : this with { Tunnel = $"{Fallback}", Bastion = Fallback, Fallback = null };
 
     /// <summary>Returns the ssh arguments for a command on a host, through the tunnel if there is one. An empty command opens a shell.</summary>
     public ImmutableArray<string> CommandOn(SshLogin login, bool isForwardingAgent, bool isTerminal, string command)

@@ -13,28 +13,9 @@ internal sealed class TunnelChoice(SshClient ssh, AppletContext context, double 
     /// <exception cref="SshException">No host answers.</exception>
     public async Task<IFleetApi> ConnectAsync(Func<Task<IFleetApi>> connect, CancellationToken cancel)
     {
-        try
+        if (ssh.Choices.Length == 1)
         {
-            return await ChooseAsync(connect, cancel);
-        }
-        catch (SshException failure) when (ssh.Choices.Any(host => host.Fallback is not null))
-        {
-            await ssh.FallBackAsync(failure.Message);
-            return await ChooseAsync(connect, cancel);
-        }
-    }
-
-    private async Task<IFleetApi> ChooseAsync(Func<Task<IFleetApi>> connect, CancellationToken cancel)
-    {
-        if (ssh.Choices is [var only])
-        {
-            var client = await connect();
-            if (only.Fallback is not null)
-            {
-                await CheckLoginAsync(client, cancel);
-            }
-
-            return client;
+            return await connect();
         }
 
         int? withoutQuorum = null;
@@ -66,24 +47,6 @@ internal sealed class TunnelChoice(SshClient ssh, AppletContext context, double 
         ssh.Choose(withoutQuorum ?? throw new SshException("no host of --tunnel answers: see the reasons above"));
         await context.Error.WriteLineAsync($"WARNING: no host has a quorum, so fleetctl uses {ssh.Settings.Tunnel}".AsMemory(), cancel);
         return await connect();
-    }
-
-    /// <exception cref="SshException">The login fails, or does not reach fleetd. The client is disposed of then.</exception>
-    private async Task CheckLoginAsync(IFleetApi api, CancellationToken cancel)
-    {
-        try
-        {
-            await AskAsync(api, cancel);
-        }
-        catch (Exception failure) when (SshException.FindIn(failure) is { } cause)
-        {
-            (api as IDisposable)?.Dispose();
-            throw cause;
-        }
-        catch (Exception failure) when (failure is FleetApiException or OperationCanceledException && !cancel.IsCancellationRequested)
-        {
-            // The way to fleetd is open. The command reports what else is wrong.
-        }
     }
 
     private async Task AskAsync(IFleetApi api, CancellationToken cancel)

@@ -68,15 +68,6 @@ internal sealed class TunnelProcess : IDisposable
         bool Says(string words) => said.Contains(words, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Drops the output, and returns the exit code of ssh.</summary>
-    public async Task<int> WaitForExitAsync(CancellationToken cancel)
-    {
-        var dropped = Output.CopyToAsync(Stream.Null, cancel).EndAsync();
-        await _process.WaitForExitAsync(cancel);
-        await Waiting.AnyAsync(_context.Time, _lastWords, cancel, Task.WhenAll(dropped, _relay));
-        return _process.ExitCode;
-    }
-
     /// <summary>Waits for the end of ssh, and returns its cause.</summary>
     public async Task<SshException> ReadFailureAsync(CancellationToken cancel)
     {

@@ -20,35 +20,35 @@ public sealed class LoginChoiceTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData("web1", null, "admin@web1:2222", "core@web1:22")]
-    [InlineData("ann@web1", null, "ann@web1:2222", "ann@web1:22")]
-    [InlineData("web1", "ann", "ann@web1:2222", "ann@web1:22")]
-    [InlineData("web1:22", null, "admin@web1:22", "core@web1:22")]
-    [InlineData("ann@web1:2200", "bob", "ann@web1:2200", null)]
-    [InlineData("n1", null, "core@n1:22", null)]
-    public async Task What_is_typed_comes_before_the_configuration(string tunnel, string? user, string login, string? fallback)
+    [InlineData("web1", null, "admin@web1:2222")]
+    [InlineData("ann@web1", null, "ann@web1:2222")]
+    [InlineData("web1", "ann", "ann@web1:2222")]
+    [InlineData("web1:22", null, "admin@web1:22")]
+    [InlineData("ann@web1:2200", "bob", "ann@web1:2200")]
+    [InlineData("n1", null, "core@n1:22")]
+    [InlineData("web1:22", "core", "core@web1:22")]
+    public async Task What_is_typed_comes_before_the_configuration(string tunnel, string? user, string login)
     {
         var settings = await Choice.CompleteAsync(new() { Tunnel = tunnel, Username = user }, Cancel);
 
-        Assert.Equal((login, fallback), ($"{settings.Bastion}", settings.Fallback?.ToString()));
-        Assert.Equal(fallback ?? login, $"{settings.WithFallback().Bastion}");
+        Assert.Equal(login, $"{settings.Bastion}");
     }
 
     [Theory]
-    [InlineData("", "", null, "core@10.0.0.2:22", null)]
-    [InlineData("", "user bob", null, "bob@10.0.0.2:22", "core@10.0.0.2:22")]
-    [InlineData("web1", "", null, "admin@10.0.0.2:2222", "core@10.0.0.2:22")]
-    [InlineData("web1", "", 22, "admin@10.0.0.2:22", "core@10.0.0.2:22")]
-    [InlineData("web1", "user bob", null, "bob@10.0.0.2:22", "core@10.0.0.2:22")]
-    [InlineData("n1:2200", "", null, "core@10.0.0.2:22", null)]
-    public async Task A_machine_without_an_entry_is_a_twin_of_the_tunnel(string tunnel, string own, int? port, string login, string? other)
+    [InlineData("", "", null, "core@10.0.0.2:22")]
+    [InlineData("", "user bob", null, "bob@10.0.0.2:22")]
+    [InlineData("web1", "", null, "admin@10.0.0.2:2222")]
+    [InlineData("web1", "", 22, "admin@10.0.0.2:22")]
+    [InlineData("web1", "user bob", null, "bob@10.0.0.2:22")]
+    [InlineData("n1:2200", "", null, "core@10.0.0.2:22")]
+    public async Task A_machine_without_an_entry_is_a_twin_of_the_tunnel(string tunnel, string own, int? port, string login)
     {
         _configs["10.0.0.2"] = own;
         var settings = await Choice.CompleteAsync(new() { Tunnel = tunnel }, Cancel);
 
-        var (first, fallback) = await Choice.ForMachineAsync(settings, [settings], "10.0.0.2", port, Cancel);
+        var chosen = await Choice.ForMachineAsync(settings, [settings], "10.0.0.2", port, Cancel);
 
-        Assert.Equal((login, other), ($"{first}", fallback?.ToString()));
+        Assert.Equal(login, $"{chosen}");
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class LoginChoiceTests : IDisposable
         var first = await Choice.CompleteAsync(new() { Tunnel = "web1" }, Cancel);
         var second = await Choice.CompleteAsync(new() { Tunnel = "web2" }, Cancel);
 
-        var (login, _) = await Choice.ForMachineAsync(first, [first, second], "10.0.0.2", port: null, Cancel);
+        var login = await Choice.ForMachineAsync(first, [first, second], "10.0.0.2", port: null, Cancel);
 
         Assert.Equal("ubuntu@10.0.0.2:2202", $"{login}");
     }
@@ -84,10 +84,9 @@ public sealed class LoginChoiceTests : IDisposable
         (_configs["web1"], _configs["10.0.0.2"]) = ("identityfile ~/.ssh/web", "identityfile ~/.ssh/id_rsa");
         var settings = await Choice.CompleteAsync(new() { Tunnel = "web1" }, Cancel);
 
-        var (first, fallback) = await Choice.ForMachineAsync(settings, [settings], "10.0.0.2", port: null, Cancel);
+        var login = await Choice.ForMachineAsync(settings, [settings], "10.0.0.2", port: null, Cancel);
 
-        Assert.Equal(["~/.ssh/web"], first.IdentityFiles);
-        Assert.Empty(fallback!.IdentityFiles);
+        Assert.Equal(["~/.ssh/web"], login.IdentityFiles);
     }
 
     // Upstream fleetctl requests an ECDSA key. ssh would request an Ed25519 key, and a change of the host's ECDSA key would go unnoticed.

@@ -84,22 +84,6 @@ public sealed class TunnelTests : IDisposable
     }
 
     [Theory]
-    [InlineData("good", "admin@good:22", 0)]
-    [InlineData("alone", "admin@alone:22", 0)]
-    [InlineData("closed", "core@good:22", 1)]
-    [InlineData("closed,good", "admin@good:22", 0)]
-    [InlineData("closed,closed", "core@good:22", 1)]
-    public async Task The_login_of_an_earlier_release_is_tried_only_if_no_configured_one_works(string hosts, string login, int warnings)
-    {
-        var configured = hosts.Split(',').Select(host => new SshSettings { Tunnel = host, Bastion = new("admin", host, 22) });
-        using var ssh = new SshClient([.. configured.Select(settings => settings with { Fallback = new("core", "good", 22) })], Context);
-
-        using var api = (FleetApiClient)await ConnectAsync(ssh);
-
-        Assert.Equal((login, warnings), ($"{ssh.Settings.Bastion}", _output.ToString().Split("WARNING: trying core@good:22").Length - 1));
-    }
-
-    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_silent_connection_is_given_up_only_if_another_host_can_take_over(bool hasAlternative)
