@@ -14,8 +14,6 @@ public sealed class BackupDownload(string file, string directory, Action<string>
 {
     public const string UsualDirectory = "/var/lib/coreutil/cluster-download";
     private const int LargestFile = 1 << 20;
-    private const int MostUntagged = 12;
-    private const string Authority = $"{Backup.KeysFolder}/trusted.pem";
 
     internal string ResticProgram { get; init; } = Restic.Name;
 
@@ -28,7 +26,7 @@ public sealed class BackupDownload(string file, string directory, Action<string>
         Directory.CreateDirectory(Path.GetDirectoryName(directory)!, PrivateFiles.DirectoryMode);
         Directory.CreateDirectory(directory, PrivateFiles.DirectoryMode);
         await restic.OpenAsync(mayCreate: false);
-        var chosen = await ChooseAsync(restic, cluster, snapshot == "latest" ? null : snapshot);
+        var chosen = Choose(restic, cluster, snapshot == "latest" ? null : snapshot);
         report($"fetching the snapshot {chosen.Id} of the cluster {chosen.Origin}, {Describe(chosen)}");
         string folder = Path.Combine(directory, chosen.Id);
         HeldPath.Delete(folder);
@@ -39,7 +37,7 @@ public sealed class BackupDownload(string file, string directory, Action<string>
     /// <summary>Call it when the restore has succeeded.</summary>
     public static void Delete(string directory) => HeldPath.Delete(directory);
 
-    private static async Task<DataSnapshot> ChooseAsync(Restic restic, string? cluster, string? snapshot)
+    private static DataSnapshot Choose(Restic restic, string? cluster, string? snapshot)
     {
         var named = restic.All!.Where(one => one.Origin == (cluster ?? one.Origin));
         if (snapshot is not null && named.FirstOrDefault(one => snapshot.StartsWith(one.Id, StringComparison.Ordinal)) is { } exact)
@@ -47,9 +45,10 @@ public sealed class BackupDownload(string file, string directory, Action<string>
             return exact;
         }
 
-        var newest = await ListNewestAsync(restic);
+        // Snapshots that name no cluster may be of several, so the user chooses among the newest of each host.
+        DataSnapshot[] newest = [.. restic.All!.DistinctBy(one => (one.Cluster, one.Cluster is null ? one.Host : null))];
         var fitting = snapshot is null ? newest.Intersect(named).ToArray() : [];
-        if (fitting is [var only] && restic.DamagedSnapshot is null)
+        if (fitting is [{ Cluster: not null } only] && restic.DamagedSnapshot is null)
         {
             return only;
         }
@@ -57,8 +56,8 @@ public sealed class BackupDownload(string file, string directory, Action<string>
         string cause = fitting switch
         {
             [] => "no such backup",
+            _ when fitting.Any(one => one.Cluster is null) => "backups that name no cluster",
             [_] => $"the damaged file {restic.DamagedSnapshot}*, which may be the newest backup",
-            _ when fitting.Any(one => one.Cluster is null) => "the backups of several clusters, or of one that went back to 0.5.0",
             _ => "the backups of several clusters",
         };
         var choices = newest.Select(one => $"\n  {OptionOf(one)}  {Describe(one)}");
@@ -68,41 +67,6 @@ public sealed class BackupDownload(string file, string directory, Action<string>
 
         string OptionOf(DataSnapshot one) =>
             one.Cluster is null || restic.DamagedSnapshot is not null ? $"--snapshot {one.Id}" : $"--cluster {one.Cluster}";
-    }
-
-    /// <summary>
-    /// Returns the newest snapshot of each cluster. Those of release 0.5.0 are told apart by their authorities, and give way only to later
-    /// ones of the same cluster. A restored cluster has the authority of its ancestor, but may be a drill, so it displaces nothing.
-    /// </summary>
-    private static async Task<DataSnapshot[]> ListNewestAsync(Restic restic)
-    {
-        var isTagged = restic.All!.ToLookup(one => one.Cluster is not null);
-        var newest = isTagged[true].DistinctBy(one => one.Cluster).ToList();
-        DataSnapshot[] untagged = [.. isTagged[false].Take(MostUntagged).Union(isTagged[false].DistinctBy(one => one.Host))];
-        var authorities = new HashSet<string>();
-        var rivals = untagged.Length == 0 ? [] : newest.FindAll(tagged => tagged.Ancestor is null).Concat(untagged);
-        foreach (var one in rivals.OrderByDescending(rival => rival.Time).ToArray())
-        {
-            if (authorities.Add(await ReadAuthorityAsync(restic, one)) && one.Cluster is null)
-            {
-                newest.Add(one);
-            }
-        }
-
-        return [.. newest];
-    }
-
-    internal static async Task<string> ReadAuthorityAsync(Restic restic, DataSnapshot snapshot)
-    {
-        try
-        {
-            return await restic.ReadAsync(snapshot, Authority);
-        }
-        catch (IOException)
-        {
-            // One damaged snapshot must not bar the others. It counts as a cluster of its own, so the user chooses.
-            return snapshot.Id;
-        }
     }
 
     private static string Describe(DataSnapshot one) =>

@@ -15,9 +15,6 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
 {
     public const string Repository = "cluster";
 
-    /// <summary>Each takes a run of restic, so one backup looks at no more.</summary>
-    private const int MostUntagged = 12;
-
     /// <summary>The timer is daily.</summary>
     private static readonly TimeSpan _longestGap = TimeSpan.FromDays(2);
 
@@ -26,8 +23,6 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
     public string ResticProgram { get; init; } = Restic.Name;
 
     public DataOptions Options { get; init; } = DataOptions.None;
-
-    private string AuthorityFile => machine.Files.Tls.TrustedCaFile;
 
     /// <summary>Makes a secret the one of all later backups, once its repository has been opened or created.</summary>
     /// <param name="secret">Empty: the backups stay on the members.</param>
@@ -101,7 +96,7 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
             bool isProven = proof.Error is null && proof.Passed <= now.AddDays(1) && proof.Passed + StoreProof.Interval > now.AddDays(1);
             string? fault = isProven || care.Result is not null ? care.Result?.Error : await care.ProveAsync();
             bool isWhole = fault is null && local.MissingUploads.Length == 0;
-            string? expiry = isWhole ? await ExpireAsync(restic) : null;
+            string? expiry = isWhole ? await restic.ExpireAsync(BackupSettings.DefaultKeep, _longestGap) : null;
             string? warning = fault ?? await FindExposureAsync(secret) ?? expiry ?? restic.Access.Warning;
             return (local with { Snapshot = saved.Id, Cluster = saved.Cluster, Warning = warning }, care.Result);
         }
@@ -109,26 +104,6 @@ internal sealed class RemoteBackup(ThisMachine machine, TimeProvider time, Cance
         {
             return (local with { UploadError = failure.Message }, care?.Result);
         }
-    }
-
-    /// <summary>
-    /// The snapshots of 0.5.0 name no cluster, so their authority tells whose they are. A restored cluster owns none of them, because its
-    /// original has the same authority.
-    /// </summary>
-    private async Task<string?> ExpireAsync(Restic restic)
-    {
-        var keep = BackupSettings.DefaultKeep;
-        var old = restic.All!.Where(one => one.Cluster is null && time.GetUtcNow() - one.Time > keep && restic.Owner.Lineage.Length == 1);
-        List<DataSnapshot> adopted = [];
-        foreach (var snapshot in old.Take(MostUntagged))
-        {
-            if ((await BackupDownload.ReadAuthorityAsync(restic, snapshot)).Trim() == File.ReadAllText(AuthorityFile).Trim())
-            {
-                adopted.Add(snapshot);
-            }
-        }
-
-        return await restic.ExpireAsync(keep, _longestGap, adopted: adopted);
     }
 
     /// <summary>Names a unit whose machine could open the repository, or returns null.</summary>

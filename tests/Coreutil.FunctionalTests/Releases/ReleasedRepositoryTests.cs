@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Coreutil.FunctionalTests.Backups;
 using Coreutil.FunctionalTests.Units;
 
@@ -31,7 +32,10 @@ public sealed class ReleasedRepositoryTests
         await CompareAsync(data, "alerts", host, "! fleetctl alerts -o json", "name", "subject", "since");
         await CompareSettingsAsync(data, host);
         await host.FailsAsync("fleetctl data use moved $(cat /etc/machine-id)", "superseded");
-        await host.TypeAsync("echo lost >/var/lib/restored/note; fleetctl data restore restored; fleetctl data backup restored");
+        await host.TypeAsync("echo lost >/var/lib/restored/note");
+        const string Restore = "fleetctl data restore restored";
+        await host.TypeAsync($"{Restore} {await FindChoiceAsync(data, host, Restore)}");
+        await host.TypeAsync("fleetctl data backup restored");
         Assert.Equal("in the snapshot\n", await host.ShellAsync("cat /var/lib/restored/note"));
         Assert.Equal("set aside\nlost\n", await host.ShellAsync("cat /var/lib/.fleet-data/restored/old-*/note"));
     }
@@ -46,13 +50,36 @@ public sealed class ReleasedRepositoryTests
         await host.TypeAsync("""
             cp -R /mnt/root/srv/repository /srv
             printf '%s\n' RESTIC_REPOSITORY=/srv/repository RESTIC_PASSWORD=password-of-cluster >cluster.env
-            ./coreutil setup restore --address 127.0.0.1 --from cluster.env | grep -F 'coreutil setup --ingress'
+            """);
+        const string Restore = "./coreutil setup restore --address 127.0.0.1 --from cluster.env";
+        await host.TypeAsync($"""
+            {Restore} {await FindChoiceAsync(data, host, Restore)} | grep -F 'coreutil setup --ingress'
             ./coreutil setup --ingress
             """);
 
         await CompareSettingsAsync(data, host);
-        await host.TypeAsync($"fleetctl forget-machine {Worker}; fleetctl data restore --lost");
+        await host.TypeAsync($"fleetctl forget-machine {Worker}");
+        const string Lost = "fleetctl data restore --lost";
+        string choice = await FindChoiceAsync(data, host, Lost, "moved.service");
+        await host.TypeAsync(choice.Length == 0 ? Lost : $"fleetctl data restore moved {choice}");
         Assert.Equal("after the move\n", await host.ShellAsync("cat /var/lib/moved/note"));
+    }
+
+    /// <summary>
+    /// The snapshots of 0.5.0 name no cluster, so a restore is refused there, and this returns the option that the refusal offers. For
+    /// later releases it runs nothing, and returns no option.
+    /// </summary>
+    private static async Task<string> FindChoiceAsync(ReleasedData data, NspawnHost host, string restore, string unit = "")
+    {
+        if (data.Release != "0.5.0")
+        {
+            return "";
+        }
+
+        string refusal = await host.TypeAsync($"! {restore}");
+        string offer = $"(?s){unit}( that)? name no cluster.*?(--snapshot [0-9a-f]{{8}})";
+        Assert.Matches(offer, refusal);
+        return Regex.Match(refusal, offer).Groups[2].Value;
     }
 
     /// <summary>The host has the ID of the recorded machine, and the record in /mnt.</summary>

@@ -84,9 +84,8 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         DataSnapshot planned, string directory, IEnumerable<string> paths, bool rereads, bool isLive = false)
     {
         planned = planned with { Cluster = Owner.Cluster, Ancestor = Owner.Lineage.ElementAtOrDefault(1) };
-        bool isGuest = All!.Any(snapshot => snapshot.Cluster is null && !Owner.Owns(snapshot));
         string comparison = !rereads && Snapshots is [var parent, ..] ? $"--parent={parent.Id}" : "--force";
-        string[] flags = ["--json", "--quiet", CacheFlag, comparison, $"--tag={SnapshotList.TagsOf(planned, isGuest)}"];
+        string[] flags = ["--json", "--quiet", CacheFlag, comparison, $"--tag={SnapshotList.TagsOf(planned)}"];
         string? id = null;
         try
         {
@@ -112,11 +111,9 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     /// <summary>Removes this cluster's expired snapshots. Returns a warning if that fails, because the backup itself is good.</summary>
     /// <param name="longestGap">See <see cref="SnapshotList.FindExpired"/>.</param>
     /// <param name="overrides">A user has asked for it, so only <paramref name="keep"/> and the date count.</param>
-    /// <param name="adopted">Older snapshots without a tag that the caller has recognised as this cluster's.</param>
-    public async Task<string?> ExpireAsync(
-        TimeSpan keep, TimeSpan? longestGap = null, bool overrides = false, IEnumerable<DataSnapshot>? adopted = null)
+    public async Task<string?> ExpireAsync(TimeSpan keep, TimeSpan? longestGap = null, bool overrides = false)
     {
-        DataSnapshot[] own = [.. Snapshots!.Where(Owner.Owns), .. adopted ?? []];
+        DataSnapshot[] own = [.. Snapshots!.Where(Owner.Owns)];
         var expired = SnapshotList.FindExpired(own, time.GetUtcNow(), keep, overrides, overrides ? null : longestGap);
         if (expired.Length == 0 || await ForgetAsync([.. expired.Select(snapshot => snapshot.Id)], "--prune") is not { } error)
         {

@@ -70,10 +70,9 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
                 + $"take the one of {TimeText.Timestamp(newest.Time)} with --snapshot {newest.Id}");
         }
 
-        if (newest is not null && FindRival(task, all, newest) is { } rival)
+        if (newest is not null && WhyAmbiguous(task, readable, newest) is { } doubt)
         {
-            throw new IOException(
-                $"release 0.5.0 has made a later snapshot, which names no cluster, so choose one: {Offer(rival)}, or {Offer(newest)}");
+            throw new IOException(doubt);
         }
 
         if (newest is null && own.Foreign is [_, ..])
@@ -85,19 +84,29 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
 
         string advice = task.Options.Cluster is null ? $"run {Hint.Of("data backup", unit)}" : "no other cluster has made one";
         return newest ?? throw new NoSnapshotException($"{unit} has no snapshot: {advice}");
-
-        string Offer(DataSnapshot one) => $"--snapshot {one.Id} (on {one.Host} at {TimeText.Timestamp(one.Time)})";
     }
 
-    /// <summary>
-    /// Returns a later snapshot that may be ours. A cluster knows its own ones without a tag, but a restored one does not know those that
-    /// its ancestor has made after the backup.
-    /// </summary>
-    private static DataSnapshot? FindRival(DataTask task, DataSnapshot[] all, DataSnapshot chosen)
+    /// <summary>Only the user knows whether a snapshot without a cluster is ours, so a restore neither takes nor passes over one.</summary>
+    private static string? WhyAmbiguous(DataTask task, DataSnapshot[] readable, DataSnapshot newest)
     {
-        bool isRecovery = task.Owner.Lineage.Length > 1 && chosen.Cluster is not null && chosen.Cluster != task.Owner.Cluster;
-        bool isDefault = task is { Action: not DataAction.Verify, Options.Cluster: null };
-        return isRecovery && isDefault ? all.Where(one => one.Cluster is null && one.Time > chosen.Time).MaxBy(one => one.Time) : null;
+        bool isProof = task is { Action: DataAction.Verify, Options.Path: null };
+        if (isProof || task.Options.Cluster is not null)
+        {
+            return null;
+        }
+
+        string unit = task.Source ?? task.Unit;
+        if (task.Owner.IsUnclaimed(newest))
+        {
+            return task.FollowsChoice
+                ? null
+                : $"the snapshots of {unit} name no cluster, so they may be another one's: take the newest with {Offer(newest)}";
+        }
+
+        var later = Array.Find(readable, one => task.Owner.IsUnclaimed(one) && one.Time > newest.Time);
+        return later is null ? null : $"a later snapshot of {unit} names no cluster, so choose one: {Offer(later)}, or {Offer(newest)}";
+
+        static string Offer(DataSnapshot one) => $"--snapshot {one.Id} (on {one.Host} at {TimeText.Timestamp(one.Time)})";
     }
 
     private static string ListForeign(Restic own) =>
@@ -112,7 +121,7 @@ internal sealed record SnapshotChoice(Restic Restic, DataSnapshot Snapshot, int 
         }
 
         return chosen.Cluster is null
-            ? $"the snapshot {chosen.Id} names no cluster, because release 0.5.0 has made it, on {chosen.Host}"
+            ? $"the snapshot {chosen.Id} names no cluster, and was made on {chosen.Host}"
             : $"the snapshot {chosen.Id} comes from another cluster, {chosen.Cluster}, which has made it on {chosen.Host}";
     }
 }

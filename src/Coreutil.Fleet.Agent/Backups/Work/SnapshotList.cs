@@ -10,6 +10,8 @@ internal static class SnapshotList
 {
     private const int ShortId = 8;
     private const string Generation = "generation";
+
+    /// <summary>Releases 0.6.0 and 0.7.0 wrote it in place of <see cref="Generation"/> beside snapshots that name no cluster.</summary>
     private const string GuestGeneration = "guest-generation";
 
     /// <summary>A clock that is far ahead must not leave only one snapshot.</summary>
@@ -19,12 +21,11 @@ internal static class SnapshotList
 
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortId)];
 
-    /// <param name="isGuest">Hides the snapshot from another cluster with release 0.5.0, which would restore and expire it.</param>
-    public static string TagsOf(DataSnapshot one, bool isGuest = false)
+    public static string TagsOf(DataSnapshot one)
     {
         (string Name, object? Value)[] tags =
         [
-            (isGuest ? GuestGeneration : Generation, one.Generation), ("time", one.Time.ToString("O", CultureInfo.InvariantCulture)),
+            (Generation, one.Generation), ("time", one.Time.ToString("O", CultureInfo.InvariantCulture)),
             ("files", one.Files), ("bytes", one.Bytes), ("pause", one.Pause), ("holes", one.Holes), ("linked", one.Linked),
             ("filled", one.Filled), ("cluster", one.Cluster), ("ancestor", one.Ancestor), ("data", one.DataId),
             ("keep", one.Keep == BackupSettings.Forever ? BackupSettings.Infinity : one.Keep),
@@ -58,8 +59,6 @@ internal static class SnapshotList
     public static DataSnapshot[] FindExpired(
         DataSnapshot[] newestFirst, DateTimeOffset now, TimeSpan keep, bool overrides = false, TimeSpan? longestGap = null)
     {
-        // The first snapshot after an upgrade tells the time with which the earlier ones were made.
-        var ofUntagged = Array.FindLast(newestFirst, snapshot => snapshot.Keep is not null)?.Keep ?? keep;
         List<DataSnapshot> expired = [];
         var provenAge = TimeSpan.Zero;
         for (int index = 1; index < newestFirst.Length; index++)
@@ -71,7 +70,7 @@ internal static class SnapshotList
             // A snapshot with a date in the future has only its proven age.
             var age = now - (one.Time > successor.Time ? one.Time : successor.Time);
             age = longestGap is not null && (age < TimeSpan.Zero || provenAge < age) ? provenAge : age;
-            if (index >= FewestKept && age > keep && (overrides || age > (one.Keep ?? ofUntagged)))
+            if (index >= FewestKept && age > keep && (overrides || age > (one.Keep ?? keep)))
             {
                 expired.Add(one);
             }

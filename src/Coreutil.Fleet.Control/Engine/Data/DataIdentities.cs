@@ -13,24 +13,12 @@ internal sealed class DataIdentities(ClusterState state)
     private readonly DataRules _rules = new(state);
     private readonly BackupRecord[] _orphans = [.. state.Backups.Values.Where(record => !state.Jobs.ContainsKey(record.Unit))];
 
-    /// <summary>A record without an identity has had only backups of release 0.5.0.</summary>
-    public static DateTimeOffset? UntaggedUntil(BackupRecord? record)
-    {
-        if (record?.Identity is { } identity)
-        {
-            return identity.UntaggedUntil;
-        }
-
-        // The machine's clock has timed the snapshot, and the engine's the success.
-        return record is { Error: null, Snapshots: [var last, ..] } && last.Time > record.LastSuccess ? last.Time : record?.LastSuccess;
-    }
-
     public DataIdentity Of(Job job)
     {
         var record = state.Backups.GetValueOrDefault(job.Name);
         string[] data = DataRules.KeysOf(job);
         string id = UnitText.HashOf($"{state.Lineage.LastOrDefault()} {job.Name} {string.Join(' ', data)}")[..IdLength];
-        var identity = record?.Identity ?? new(id, data, [], UntaggedUntil: UntaggedUntil(record));
+        var identity = record?.Identity ?? new(id, data, []);
         if (FindPredecessor(job) is { Identity: { } inherited } predecessor)
         {
             var names = inherited.FormerUnits.Prepend(predecessor.Unit).Except([job.Name]);

@@ -67,9 +67,7 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
         if (_run.Current.Action is DataAction.Backup or DataAction.FinalBackup && result.Snapshot is { } saved)
         {
             var secret = findSecret(job!.Application.Backup?.Secret ?? "");
-            var identity = saved.Cluster is null ? own.Identity! with { UntaggedUntil = saved.Time } : own.Identity;
-            mended = mended with { Identity = identity, LastSnapshot = saved };
-            return mended with { LastSuccess = now, OwedSince = null, Secret = secret, Warnings = result.Warnings };
+            return mended with { LastSnapshot = saved, LastSuccess = now, OwedSince = null, Secret = secret, Warnings = result.Warnings };
         }
 
         // The repository learns of the new generation by its first backup.

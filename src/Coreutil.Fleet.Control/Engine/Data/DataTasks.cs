@@ -73,7 +73,7 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
             Image = job.Application.Container?.One("Image"),
             Options = run.Request.Unit == task.Unit ? run.Request.Options : DataOptions.None,
             Bounds = BoundsOf(job, run),
-            Owner = new(state.Lineage, identity.UntaggedUntil),
+            Owner = new(state.Lineage),
             DataId = identity.Id,
             FormerUnits = identity.FormerUnits,
             IsStoreDamaged = state.Backups.GetValueOrDefault(task.Unit) is { Proof.IsDamaged: true },
@@ -129,6 +129,7 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         {
             Secret = new DataRules(state).SecretOf(job, request?.Source),
             Snapshot = made?.Result!.Snapshot!.Id ?? request?.Snapshot,
+            FollowsChoice = request is null && run.Request.Snapshot is not null,
             LastSnapshot = record?.LastSnapshot,
         };
         if (request?.Source is not { } source)
@@ -141,7 +142,6 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         {
             Source = source,
             Copy = new(HasData: state.Data.UsedBy(source).Any(), starts, state.Jobs.GetValueOrDefault(source)?.App),
-            Owner = new(state.Lineage, DataIdentities.UntaggedUntil(record)),
             DataId = record?.Identity?.Id,
             FormerUnits = record?.Identity?.FormerUnits ?? [],
         };

@@ -1,9 +1,6 @@
 namespace Coreutil.Fleet.Jobs.Backups;
 
-/// <summary>
-/// The variants of a run that need release 0.6.0. They are no new kinds or actions, because earlier programs could then not read the
-/// records and answers at all.
-/// </summary>
+/// <summary>The variants of a run.</summary>
 public sealed record DataOptions
 {
     public static DataOptions None { get; } = new();

@@ -53,6 +53,12 @@ public sealed record DataTask(string Id, DataAction Action, string Unit, string[
     /// <summary>Null: the newest one.</summary>
     public string? Snapshot { get; init; }
 
+    /// <summary>
+    /// The user has chosen the snapshot of a tied unit, and cannot name one for this unit too. So if all its snapshots name no cluster,
+    /// it takes the newest of them.
+    /// </summary>
+    public bool FollowsChoice { get; init; }
+
     /// <summary>The units of a stop.</summary>
     public string[] Units { get => field ?? []; init; }
 

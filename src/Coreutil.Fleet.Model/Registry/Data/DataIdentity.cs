@@ -7,10 +7,9 @@ namespace Coreutil.Fleet.Registry.Data;
 /// <param name="Data">The keys of its places. By these and by <paramref name="Home"/> the next name finds it.</param>
 /// <param name="FormerUnits">The earlier names with backups, the latest first.</param>
 /// <param name="Home">The machine with the current copy.</param>
-/// <param name="UntaggedUntil">See <see cref="SnapshotOwner"/>.</param>
-public sealed record DataIdentity(string Id, string[] Data, string[] FormerUnits, string? Home = null, DateTimeOffset? UntaggedUntil = null)
+public sealed record DataIdentity(string Id, string[] Data, string[] FormerUnits, string? Home = null)
 {
-    public bool Equals(DataIdentity? other) => other is not null && (Id, Home, UntaggedUntil) == (other.Id, other.Home, other.UntaggedUntil)
+    public bool Equals(DataIdentity? other) => other is not null && (Id, Home) == (other.Id, other.Home)
         && Data.SequenceEqual(other.Data) && FormerUnits.SequenceEqual(other.FormerUnits);
 
     public override int GetHashCode() => Id.GetHashCode(StringComparison.Ordinal);

@@ -13,7 +13,6 @@ public sealed class BackupDownloadTests : IDisposable
     {
         File.WriteAllText(Variables, $"\uFEFFRESTIC_REPOSITORY={_vault.Root}/store\r\nRESTIC_PASSWORD=\"abc123$#\"\r\n");
         _vault.On("restore", "[ \"$RESTIC_PASSWORD\" = 'abc123$#' ]");
-        _vault.On("dump", "echo authority");
     }
 
     private string Variables => $"{_vault.Root}/cluster.env";
@@ -21,21 +20,23 @@ public sealed class BackupDownloadTests : IDisposable
     public void Dispose() => _vault.Dispose();
 
     [Fact]
-    public async Task An_upgraded_cluster_is_one_cluster()
+    public async Task The_newest_backup_of_the_only_cluster_is_taken_unless_one_is_named()
     {
-        _vault.Lists(Snapshot(1), Snapshot(2) with { Cluster = "a" }, Snapshot(3) with { Cluster = "a" });
+        _vault.Lists(Snapshot(2) with { Cluster = "a" }, Snapshot(3) with { Cluster = "a" });
 
         Assert.Equal("00000003", await FetchAsync());
-        Assert.Equal("00000001", await FetchAsync(snapshot: "00000001"));
+        Assert.Equal("00000002", await FetchAsync(snapshot: "00000002"));
     }
 
-    [Fact]
-    public async Task The_later_backups_of_a_cluster_that_went_back_are_not_passed_over()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_backup_without_a_cluster_is_not_passed_over(int day)
     {
-        _vault.Lists(Snapshot(1), Snapshot(2) with { Cluster = "a" }, Snapshot(3), Snapshot(4));
+        _vault.Lists(Snapshot(day), Snapshot(2) with { Cluster = "a" });
 
-        await RefusesAsync("went back to 0.5.0.*\n  --cluster a .*\n  --snapshot 00000004 ");
-        Assert.Equal("00000004", await FetchAsync(snapshot: "00000004"));
+        await RefusesAsync($"(?s)name no cluster(?=.*--cluster a )(?=.*--snapshot 0000000{day} )");
+        Assert.Equal("00000002", await FetchAsync(cluster: "a"));
     }
 
     [Fact]
@@ -48,14 +49,12 @@ public sealed class BackupDownloadTests : IDisposable
     }
 
     [Fact]
-    public async Task Clusters_without_tags_are_told_apart_by_their_authorities()
+    public async Task A_backup_without_a_cluster_is_taken_only_by_its_id()
     {
         _vault.Lists(Snapshot(1), Snapshot(2));
-        Assert.Equal("00000002", await FetchAsync());
 
-        _vault.On("dump", "echo $5");
-
-        await RefusesAsync("--snapshot 00000002.*\n  --snapshot 00000001");
+        await RefusesAsync("name no cluster, so choose one:\n  --snapshot 00000002 [^\n]*$");
+        Assert.Equal("00000001", await FetchAsync(snapshot: "00000001"));
     }
 
     [Fact]

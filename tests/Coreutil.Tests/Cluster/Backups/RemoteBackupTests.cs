@@ -109,18 +109,17 @@ public sealed class RemoteBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_snapshots_of_0_5_0_expire_if_they_have_the_authority_of_this_cluster()
+    public async Task Snapshots_that_name_no_cluster_never_expire()
     {
         await _keys.SetAsync(_store.Paths.Epoch, "name", new(), Cancel);
         await SetSecretAsync("keys");
         await _remote.ChooseAsync("keys");
         ListDailySnapshots(_keys.ReadRegistry(_store.Paths).Lineage[0], ScriptedRestic.Snapshot(1), ScriptedRestic.Snapshot(2));
-        _vault.On("dump", $"[ $5 != 00000002 ] || cat {_nodes.Request("a").DataDirectory}/cluster/trusted.pem");
 
         await _remote.UploadAsync(new(_vault.Data, [], []));
 
-        Assert.Matches("forget .*00000002", _vault.Calls);
-        Assert.DoesNotMatch("forget .*00000001", _vault.Calls);
+        Assert.Matches("backup ", _vault.Calls);
+        Assert.DoesNotMatch("forget .*0000000[12]", _vault.Calls);
     }
 
     [Fact]

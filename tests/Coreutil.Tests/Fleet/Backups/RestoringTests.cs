@@ -36,10 +36,31 @@ public sealed class RestoringTests : IDisposable
         Assert.Equal(taken, (await ReadAsync(_check with { Snapshot = named })).Snapshot!.Id);
 
     [Fact]
-    public async Task A_recovery_does_not_pass_over_a_later_snapshot_without_a_cluster()
+    public async Task A_snapshot_without_a_cluster_is_proven_but_restored_only_by_a_choice()
     {
-        using var store = new ScriptedRestic(owner: new(["new", "old"]));
-        var recovery = _download with { Owner = store.Restic.Owner };
+        using var store = new ScriptedRestic(owner: new(["a"]));
+        var restore = _download with { Owner = store.Restic.Owner };
+        var proof = restore with { Action = DataAction.Verify };
+        store.Lists(Snapshot(1), Snapshot(2));
+
+        await FailsAsync(ChooseAsync(restore), "name no cluster.*--snapshot 00000002 ");
+        await FailsAsync(ChooseAsync(proof with { Options = new() { Path = "/file" } }), "--snapshot 00000002 ");
+        Assert.Equal("00000002", (await ChooseAsync(proof)).Snapshot.Id);
+        Assert.Equal("00000001", (await ChooseAsync(restore with { Snapshot = "00000001" })).Snapshot.Id);
+        Assert.Equal("00000002", (await ChooseAsync(restore with { Options = new() { Cluster = DataSnapshot.Untagged } })).Snapshot.Id);
+        Assert.Matches("00000002 names no cluster", Assert.Single((await ChooseAsync(restore with { FollowsChoice = true })).Warnings));
+
+        Task<SnapshotChoice> ChooseAsync(DataTask task) => SnapshotChoice.MakeAsync(task, store.Restic);
+    }
+
+    [Theory]
+    [InlineData("old", false)]
+    [InlineData("new old", false)]
+    [InlineData("old", true)]
+    public async Task A_restore_does_not_pass_over_a_later_snapshot_without_a_cluster(string lineage, bool followsChoice)
+    {
+        using var store = new ScriptedRestic(owner: new(lineage.Split(' ')));
+        var recovery = _download with { Owner = store.Restic.Owner, FollowsChoice = followsChoice };
         store.Lists(Snapshot(1), Snapshot(2) with { Cluster = "old" });
         Assert.Equal("00000002", (await SnapshotChoice.MakeAsync(recovery, store.Restic)).Snapshot.Id);
 
