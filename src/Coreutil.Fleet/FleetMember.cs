@@ -16,6 +16,7 @@ using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Migrations.Data;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Previews;
 using Coreutil.Fleet.Registry;
@@ -153,8 +154,7 @@ internal sealed class FleetMember
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
-        var data = new LoadedVolumes(Path.Combine(config.StateDirectory, "data-of"), _time);
-        var releases = new RegisteredReleases(ground.Keys, paths);
+        var volumes = LoadedVolumes.Read(config.StateDirectory);
         Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log)
         {
             Beats = beats,
@@ -231,11 +231,6 @@ internal sealed class FleetMember
             Data = _dataKeeper,
             Previews = _previews,
             Guards = _dataKeeper?.Guard.Starts is { } starts ? new(starts, ground.Manager, Units) : null,
-            OnStickyContainer = names =>
-            {
-                data.Add(names);
-                Presence.OnChanged();
-            },
         };
         _publisher = new(
             Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, retries, _id, config.AgentTtl, _time, _log)
@@ -277,7 +272,7 @@ internal sealed class FleetMember
                 Kills = _memory?.Kills,
             };
             machine = machine with { Vitals = vitals, CanReboot = _reboots is not null, NeedsReboot = _reboots?.IsRequired == true };
-            return machine with { Ingress = Proxies?.IngressState, DataOf = data.Names, PortFilter = _filter?.State ?? machine.PortFilter };
+            return machine with { Ingress = Proxies?.IngressState, DataOf = volumes, PortFilter = _filter?.State ?? machine.PortFilter };
         }
 
         RoutingView NewView() => new(Mirror, Watch, known, config.AgentTtl, _time)

@@ -27,9 +27,6 @@ public sealed class UnitFiles(
     private Task _cleaning = Task.CompletedTask;
     private DesiredUnit[] _wanted = [];
 
-    /// <summary>Called before a container with data is loaded, with the names of its unit and its volumes.</summary>
-    public Action<string[]>? OnStickyContainer { get; init; }
-
     /// <summary>Null in a simulation without data.</summary>
     public DataKeeper? Data { get; init; }
 
@@ -103,11 +100,6 @@ public sealed class UnitFiles(
     {
         string text = _texts[load.Hash];
         var settings = SettingsOf(load.UnitName, text);
-        if (settings.Container is not null && UnitText.ReadRequirements(load.UnitName, UnitText.Read(text)).IsSticky)
-        {
-            OnStickyContainer?.Invoke([load.UnitName, .. settings.Container.NamedVolumes]);
-        }
-
         var paths = supplies.PathsOf(load.UnitName, settings, permits.PermitOf(load.UnitName));
         if (settings.ImageVolumes is { Life: VolumeLife.OneRun } nameless && Previews?.IsOfPreview(load.UnitName) == true)
         {

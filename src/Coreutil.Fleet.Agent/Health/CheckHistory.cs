@@ -25,7 +25,6 @@ public sealed record HealthVerdict(UnitTrouble? Trouble, WithdrawalReason? Withd
     /// <summary>Null unless the unit runs with <c>CheckPrimary=</c>, and has been asked.</summary>
     public ReplicaRole? Role { get; init; }
 
-    // An engine before revision 5 recognises this state by its text.
     public static HealthVerdict Pending { get; } = new(new UnitTrouble(TroubleCode.CheckPending, "has not passed its check yet"));
 }
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Supplies;
@@ -18,16 +17,11 @@ internal static partial class DownloadProtection
     }
 
     /// <summary>
-    /// The mount needs a namespace, which hides a command's own mounts from the host. Any unit that 0.3.0 has run may rely on such
-    /// mounts, so only units with later settings get one, unless their commands show that they mount.
+    /// The mount needs a namespace, which hides a command's own mounts from the host. So a unit gets none if its commands show
+    /// that they mount.
     /// </summary>
-    public static bool AppliesTo(UnitFile file, ApplicationSettings settings)
+    public static bool AppliesTo(UnitFile file)
     {
-        if (settings.NeededRevision <= ApplicationSettings.Revision)
-        {
-            return false;
-        }
-
         string user = file.Value("Service", "User") ?? "";
         bool mayBeRoot = user is "" or "root" or "0" || user.Contains('%', StringComparison.Ordinal);
         var commands = file.Options.Where(option => option.Name.StartsWith("Exec", StringComparison.Ordinal));

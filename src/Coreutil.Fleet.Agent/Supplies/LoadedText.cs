@@ -79,7 +79,7 @@ public static partial class LoadedText
 
         if (paths.FetchDirectory is { } directory)
         {
-            if (paths.CanProtectDownloads && DownloadProtection.AppliesTo(new([.. options]), settings))
+            if (paths.CanProtectDownloads && DownloadProtection.AppliesTo(new([.. options])))
             {
                 // The dash is for a unit whose own settings hide the directory.
                 options.Add(Service("ReadOnlyPaths", $"-{directory}"));

@@ -13,7 +13,7 @@ public static class AdmissionRules
     private static readonly (IAdmissionRule Rule, string Code)[] _rules =
     [
         (new OwnerRule(), ErrorCode.OtherApp),
-        (new RevisionRule(), ErrorCode.TooOld),
+        (new NativeFleetdRule(), ErrorCode.TooOld),
         (new HandoverRule(), ErrorCode.DataInUse),
         (new SuccessorRule(), ErrorCode.DataInUse),
         (new LiveDataRule(), ErrorCode.DataInUse),
@@ -28,7 +28,6 @@ public static class AdmissionRules
         (new ContainerEngineRule(), ErrorCode.NoMachine),
         (new MissingSecretRule(), ErrorCode.SecretMissing),
         (new LostPasswordRule(), ErrorCode.PasswordLost),
-        (new ProtectedPrefixRule(), ErrorCode.PasswordLost),
         (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),
         (new GuestRule(), ErrorCode.SharedWithPreview),

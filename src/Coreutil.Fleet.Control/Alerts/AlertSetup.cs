@@ -22,7 +22,7 @@ public sealed class AlertSetup(AlertGround ground)
 {
     private static readonly TimeSpan _mirrorTimeout = TimeSpan.FromSeconds(3);
 
-    public static bool CanSend(MachineState machine) => machine is { IsEngineDisabled: false, Revision: >= Revisions.Release05 };
+    public static bool CanSend(MachineState machine) => machine is { IsEngineDisabled: false, IsNative: true };
 
     /// <summary>Stores the setting only after the receiver has accepted a test.</summary>
     /// <exception cref="InvalidDataException">The secret, a machine or the receiver does not allow it.</exception>
@@ -60,13 +60,13 @@ public sealed class AlertSetup(AlertGround ground)
 
     private static string? WhyUnable(MachineState machine)
     {
-        string start = $"Machine({machine.Id}) would send nothing while it leads, because it has";
+        string start = $"Machine({machine.Id}) would send nothing while it leads, because it";
         if (!CanSend(machine))
         {
-            return $"{start} {Revisions.Describe(machine.Revision)}: upgrade it";
+            return $"{start} {MachineState.UpstreamAdvice}";
         }
 
-        return machine.SecretKeyId is null ? $"{start} no key for secrets: {SecretKey.Advice}" : null;
+        return machine.SecretKeyId is null ? $"{start} has no key for secrets: {SecretKey.Advice}" : null;
     }
 
     /// <summary>The user's next command must find the change in this machine's mirror.</summary>

@@ -94,7 +94,6 @@ internal static class RouteFaults
         bool Lingers(PublishedState state) => state.IsLingering && healthy is [];
 
         bool Reaches(MachineState machine) => machine.Ingress is { Error: null } ingress
-            && machine.Revision >= unit.Application.Site.RevisionOfIngress
             && serving.Select(one => one.Endpoint).Except(ingress.Report?.Unreachable ?? []).Any();
     }
 

@@ -31,7 +31,7 @@ public sealed record BackupReport(string Unit, DataSnapshot[] Snapshots, DataRun
 
     public DateTimeOffset? LastBackup { get; init; }
 
-    /// <summary>Null from a fleetd of release 0.5.0.</summary>
+    /// <summary>Null if the record has none.</summary>
     public StoreProof? Proof { get; init; }
 
     /// <inheritdoc cref="DataResult.Foreign"/>

@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Api;
 /// <summary>The records of data. No method changes a file. A refusal is a <see cref="FleetApiException"/>.</summary>
 public interface IDataApi : IBackupsApi
 {
-    /// <summary>An older fleetd has no records.</summary>
+    /// <summary>fleet 1.0 has no records.</summary>
     /// <param name="withSizes">Asks the machines, which takes a while. Only a fleetd can do that.</param>
     Task<DataCopy[]> ListDataAsync(bool withSizes, CancellationToken cancel);
 

@@ -104,7 +104,7 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
     /// <summary>Nothing has begun, and the same request may succeed later.</summary>
     public bool IsBusy => Code == ErrorCode.Busy;
 
-    /// <summary>What a busy request waits for. An older fleetd does not say that.</summary>
+    /// <summary>What a busy request waits for.</summary>
     public Blocker? Blocker { get; init; }
 
     /// <summary>fleetd has answered, but it cannot use etcd.</summary>
@@ -160,7 +160,7 @@ public interface IFleetApi
     /// <summary>Returns false if the unit did not exist.</summary>
     Task<bool> DeleteUnitAsync(string name, CancellationToken cancel);
 
-    /// <summary>Returns what the cluster would say of a command, and changes nothing. An older fleetd has no objection.</summary>
+    /// <summary>Returns what the cluster would say of a command, and changes nothing. fleet 1.0 has no objection.</summary>
     Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel);
 
     /// <summary>Returns the output of <c>systemctl status</c> for the unit on that machine, and its exit code.</summary>

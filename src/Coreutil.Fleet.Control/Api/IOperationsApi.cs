@@ -47,7 +47,7 @@ public interface IOperationsApi
     /// <summary>Begins the removal of a preview. A repeated request tells how far that has come.</summary>
     Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel);
 
-    /// <summary>Returns the launched units that do not work, and will not without a further command. Nothing before 0.7.0.</summary>
+    /// <summary>Returns the launched units that do not work, and will not without a further command.</summary>
     Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel);
 
     /// <summary>Returns who has changed what, newest first.</summary>
@@ -147,7 +147,7 @@ public sealed record DeployStatus(DeployProgress Progress, string? Waiting = nul
 /// <param name="Current">The move that is under way.</param>
 /// <param name="Waiting">The reason why no other move begins at present.</param>
 /// <param name="Stopping">A unit that is still stopping on one of the machines of a drain.</param>
-/// <param name="Halted">Null in the answers of caacb7b, whose engine halts no drain.</param>
+/// <param name="Halted">The drains that have failed.</param>
 public sealed record MoveReport(
     ImmutableArray<string> Drained, ImmutableArray<Move> Planned, ImmutableArray<Stay> Stays, Move? Current = null, string? Waiting = null,
     string? Stopping = null, HaltedDrain[]? Halted = null)

@@ -2,7 +2,7 @@ using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Api;
 
-/// <summary>Lets the later of two commands win. A fleetd before 0.7.0 does nothing for these calls.</summary>
+/// <summary>Lets the later of two commands win. fleet 1.0 does nothing for these calls.</summary>
 public interface IQueueApi
 {
     /// <summary>Notes that this client has begun to build a deployment. Its request then gets the place of this moment.</summary>

@@ -27,7 +27,7 @@ public interface ISecretsApi
 /// <param name="Units">The units that name the secret.</param>
 public sealed record SecretEntry(string Name, ImmutableArray<string> Units, string? Version = null, DateTimeOffset? Time = null)
 {
-    /// <summary>The units that do not have the current value. Null in the answer of a fleetd of an earlier release.</summary>
+    /// <summary>The units that do not have the current value.</summary>
     public IReadOnlyList<string>? Stale { get; init; }
 }
 

@@ -27,9 +27,9 @@ public static class MoveStatus
         }
 
         bool isMoving = machineIds.Contains(report.Current?.From) || machineIds.Contains(report.Current?.To);
-        if (FindHalt(report, machineIds) is { } halt)
+        if (report.Halted?.FirstOrDefault(drain => machineIds.Contains(drain.Machine)) is { } halt)
         {
-            return With(status.Halt(halt), isMoving ? report.Current : null, report.Waiting);
+            return With(status.Halt(OperationReason.Of(halt.Code, halt.Reason)), isMoving ? report.Current : null, report.Waiting);
         }
 
         string? busy = report.Stays.FirstOrDefault(stay => stay.IsBusy)?.Reason;
@@ -76,17 +76,5 @@ public static class MoveStatus
         return isBack
             ? status with { Current = current }
             : status with { Current = current, Phase = OperationPhase.Restoring, Waiting = MoveStages.Describe(move, waiting) };
-    }
-
-    /// <summary>An engine of 0.2.0 halts no drain, and keeps the failed move instead.</summary>
-    private static OperationReason? FindHalt(MoveReport report, string[] machineIds)
-    {
-        if (report.Halted is null)
-        {
-            return report.Current is { IsDrain: true } move ? move.Reason : null;
-        }
-
-        var halt = Array.Find(report.Halted, drain => machineIds.Contains(drain.Machine));
-        return halt is null ? null : OperationReason.Of(halt.Code, halt.Reason);
     }
 }

@@ -5,7 +5,6 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleet.Reservations;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
@@ -15,9 +14,6 @@ namespace Coreutil.Fleet.Api;
 internal static class PreviewRules
 {
     private static readonly TimeSpan _longest = TimeSpan.FromDays(365);
-
-    /// <summary>A deployment sets the deadline and the time of its plan within this time.</summary>
-    private static readonly TimeSpan _oneRequest = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns what is wrong with the options for a preview in any cluster, or null.</summary>
     public static string? WhyMalformed(DeployRequest request) => request switch
@@ -72,19 +68,6 @@ internal static class PreviewRules
         _ => $"The preview {next.App} now ends at {next.Deadline:u}.",
     };
 
-    /// <summary>
-    /// True if a fleetd before 0.6.0 has deployed the application since the deadline was set. It knew no previews, so its user has made
-    /// an ordinary application. Only such a fleetd reserves the whole cluster for a preview's name.
-    /// </summary>
-    public static bool IsReplaced(Preview preview, RegistrySnapshot snapshot)
-    {
-        var renewed = preview.Deadline - preview.Lifetime;
-        return preview.IsActive && snapshot.Deployments.Values.Select(deployment => deployment.Plan).Any(IsLaterAndUnaware);
-
-        bool IsLaterAndUnaware(DeployPlan plan) => plan.App == preview.App && plan is { IsOfGivenFiles: true, IsOfPreview: false }
-            && plan.Time > renewed + _oneRequest && plan.Reservation.Covers(Reservation.Everything);
-    }
-
     /// <summary>A preview outlasts its deadline while an application that stays connects to it.</summary>
     public static bool IsDue(Preview preview, RegistrySnapshot snapshot, DateTimeOffset now) => preview.Deadline <= now
         && !IsNeeded(preview, snapshot.Jobs.Values.Where(job => !(snapshot.FindPreviewOf(job)?.Deadline <= now)), snapshot);
@@ -104,7 +87,6 @@ internal static class PreviewRules
 
     private static Preview Begin(string app, RegistrySnapshot snapshot)
     {
-        ThrowIfRefused(Claims.AreKnown(snapshot) ? null : "--expire needs coreutil 0.6.0 on all machines: upgrade them", ErrorCode.TooOld);
         bool exists = snapshot.Jobs.Values.Any(job => job.App == app);
         ThrowIfRefused(exists ? $"{app} is a permanent application, so it cannot expire: choose a new name, or leave out --expire" : null);
         var earlier = snapshot.Data.Records.Where(record => record.Uses.Any(use => use.App == app)).Select(record => record.Place.Key);

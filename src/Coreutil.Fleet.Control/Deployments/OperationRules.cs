@@ -10,10 +10,7 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>Decides whether a deployment, a drain or a rebalance may begin. Each <c>Why…</c> returns the reason, or null.</summary>
 internal static class OperationRules
 {
-    /// <summary>The revision of the first fleetd that knows <see cref="Operation"/>.</summary>
-    public const int Revision = 5;
-
-    public const string TooOld = "a fleetd of the cluster is too old for this";
+    public const string NoEngine = "no running fleetd may be the engine: start one without disable_engine";
     public const string OtherReboot = "another reboot is under way: wait for it, or run 'fleetctl reboot --abort'";
 
     /// <summary>Returns the steps of a deployment, or the reason why it cannot begin.</summary>
@@ -53,23 +50,17 @@ internal static class OperationRules
     }
 
     /// <summary>True if every engine that may lead carries out restarts, and every agent acknowledges a stop.</summary>
-    public static bool HasRestarts(RegistrySnapshot snapshot) =>
-        snapshot.Layout.HasOperations() && snapshot.Machines.Values.All(machine => machine.Revision > 1);
+    public static bool HasRestarts(RegistrySnapshot snapshot) => snapshot.Layout.HasOperations();
 
-    /// <summary>True if an engine runs that carries out an <see cref="Operation"/>. It takes the lease from an older one.</summary>
-    public static bool HasOperations(RegistrySnapshot snapshot) => HasRestarts(snapshot) && HasEngine(snapshot, Revision);
+    /// <summary>True if an engine runs that carries out an <see cref="Operation"/>.</summary>
+    public static bool HasOperations(RegistrySnapshot snapshot) => HasRestarts(snapshot) && HasEngine(snapshot);
 
-    public static bool HasEngine(RegistrySnapshot snapshot, int revision) =>
-        snapshot.Machines.Values.Any(machine => machine.Revision >= revision && machine is { IsEngineDisabled: false, LeavesWith: null });
+    public static bool HasEngine(RegistrySnapshot snapshot) =>
+        snapshot.Machines.Values.Any(machine => machine is { IsNative: true, IsEngineDisabled: false, LeavesWith: null });
 
     public static string? WhyNoRestart(RegistrySnapshot snapshot, string unit, string machineId)
     {
-        if (!HasRestarts(snapshot))
-        {
-            return TooOld;
-        }
-
-        return RestartStages.WhyNotThere(unit, machineId, ClusterState.Of(snapshot));
+        return WhyNotNative(snapshot) ?? RestartStages.WhyNotThere(unit, machineId, ClusterState.Of(snapshot));
     }
 
     public static string? WhyTooMany(int steps) =>

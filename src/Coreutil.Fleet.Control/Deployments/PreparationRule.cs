@@ -10,7 +10,7 @@ internal static class PreparationRule
     /// <summary>Returns null if the unit needs nothing, or if the machine has no agent that would answer.</summary>
     public static Preparation? Of(Job job, string? machineId, ClusterState state, string purpose, string attempt)
     {
-        if (machineId is null || !state.HasAgent(machineId) || state.Machines[machineId].Revision < OperationRules.Revision)
+        if (machineId is null || !state.HasAgent(machineId) || !state.Machines[machineId].IsNative)
         {
             return null;
         }

@@ -147,9 +147,9 @@ public static class Readiness
             return false;
         }
 
-        // A fleetd of revision 1 does not publish that a unit waits.
-        bool isOld = state.Machines.GetValueOrDefault(published.MachineId)?.Revision == 1;
-        bool isWaiting = published.IsWaiting || (isOld && published.State.Activity == Activity.Inactive);
+        // fleet 1.0 does not publish that a unit waits.
+        bool isUpstream = state.Machines.GetValueOrDefault(published.MachineId)?.IsNative == false;
+        bool isWaiting = published.IsWaiting || (isUpstream && published.State.Activity == Activity.Inactive);
         bool lacksNeed = isWaiting && Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? [])
             .Any(name => state.Jobs.GetValueOrDefault(name) is { TargetState: not TargetState.Launched });
         return lacksNeed || Ties.ServiceOf(job, state.Jobs) is { TargetState: TargetState.Inactive };
@@ -210,7 +210,7 @@ public static class Readiness
         return PublishesResults(state, published) ? published.Start == StartResult.Done : isLaunched;
     }
 
-    /// <summary>A fleetd of revision 1 publishes only that it has launched a unit, and not how the start has ended.</summary>
+    /// <summary>fleet 1.0 publishes only that it has launched a unit, and not how the start has ended.</summary>
     private static bool PublishesResults(ClusterState state, PublishedState published) =>
-        state.Machines.GetValueOrDefault(published.MachineId)?.Revision > 1;
+        state.Machines.GetValueOrDefault(published.MachineId)?.IsNative == true;
 }

@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Deployments;
 
 /// <summary>
 /// Finds the units whose file names another value of a secret than the current one. That happens if a unit is created while the secret
-/// changes, if that deployment halts, or if an older fleetd that does not know the unit's setting changes the secret.
+/// changes, or if that deployment halts.
 /// </summary>
 public static class StaleSecrets
 {

@@ -18,7 +18,7 @@ internal static class SurgePlan
     public static (DeployPlan Plan, string? Refusal) AddTo(
         DeployPlan plan, RegistrySnapshot snapshot, IReadOnlyDictionary<string, StoredUnit> files, bool isAsked, List<string> remarks)
     {
-        if (isAsked && WhyNotOffered(snapshot, plan.Pace) is { } refusal)
+        if (isAsked && WhyNotOffered(plan.Pace) is { } refusal)
         {
             return (plan, refusal);
         }
@@ -146,15 +146,8 @@ internal static class SurgePlan
         return StandIn.OwnsDirectories(before) && settings.Any(name => before.Value("Service", name) != after.Value("Service", name));
     }
 
-    private static string? WhyNotOffered(RegistrySnapshot snapshot, DeployPace pace)
-    {
-        if (snapshot.Machines.Values.FirstOrDefault(machine => machine.Revision < ApplicationSettings.Revision) is { } old)
-        {
-            return $"the fleetd of Machine({old.Id}) is too old for --surge: upgrade it, or deploy without --surge";
-        }
-
-        return pace.Batch > 1 ? "--surge replaces one instance at a time: leave out --batch" : null;
-    }
+    private static string? WhyNotOffered(DeployPace pace) =>
+        pace.Batch > 1 ? "--surge replaces one instance at a time: leave out --batch" : null;
 
     /// <summary>Returns the units that cannot do without another one, before or after the deployment, by the name of that one.</summary>
     private static ILookup<string, string> FindFollowers(

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Migrations.Data;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 

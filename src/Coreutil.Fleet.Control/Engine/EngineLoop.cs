@@ -142,7 +142,7 @@ public sealed class EngineLoop(
 
         _restingSince = null;
         bool isLeader = await HoldAsync(cancel);
-        await _olderEngines.BarAsync(isNeeded: isLeader ? registry.Snapshot.HasNewerUnits : lease.Holder?.IsOlder == true, cancel);
+        await _olderEngines.BarAsync(isNeeded: isLeader ? registry.Snapshot.HasNewerUnits : lease.Holder?.IsNative == false, cancel);
         if (!isLeader)
         {
             return false;

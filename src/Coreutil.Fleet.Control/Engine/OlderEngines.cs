@@ -4,8 +4,8 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Fleet.Engine;
 
 /// <summary>
-/// Keeps the engines of upstream fleet and of earlier releases from leading once a unit has <see cref="ApplicationSettings"/>, because
-/// they find no machine for such a unit. The bar expires, so they lead again if no newer fleetd is left.
+/// Keeps the engines of upstream fleet from leading once a unit has <see cref="ApplicationSettings"/>, because
+/// they find no machine for such a unit. The bar expires, so they lead again if no fleetd of coreutil is left.
 /// </summary>
 internal sealed class OlderEngines(IApplicationRegistry registry, TimeProvider time)
 {
@@ -14,7 +14,7 @@ internal sealed class OlderEngines(IApplicationRegistry registry, TimeProvider t
 
     private long? _barredAt;
 
-    /// <param name="isNeeded">True if this engine leads a registry with such units, or if an older engine leads.</param>
+    /// <param name="isNeeded">True if this engine leads a registry with such units, or if an engine of upstream fleet leads.</param>
     public async Task BarAsync(bool isNeeded, CancellationToken cancel)
     {
         bool isDue = _barredAt is not { } stamp || time.GetElapsedTime(stamp) >= _period;

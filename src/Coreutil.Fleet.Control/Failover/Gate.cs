@@ -25,7 +25,7 @@ public sealed class Gate(RegistrySnapshot snapshot, EtcdHealth etcd, GateState s
     /// <summary>Names the command that this holder must wait for, or returns null.</summary>
     public string? FindOtherHolder(string holder)
     {
-        // An engine of 0.6.0 reboots without the turn.
+        // A reboot counts from its request on, also before the engine has taken the turn for it.
         if (holder != GateState.Reboot && snapshot.LastReboot is { IsOpen: true })
         {
             return $"{GateState.Reboot}, which 'fleetctl reboot --abort' ends";
@@ -36,7 +36,7 @@ public sealed class Gate(RegistrySnapshot snapshot, EtcdHealth etcd, GateState s
             return null;
         }
 
-        // A setup has its bare address as its name, as in 0.6.0.
+        // A setup has its bare address as its name.
         return IPAddress.TryParse(other, out _) ? $"the setup of {other}" : other;
     }
 

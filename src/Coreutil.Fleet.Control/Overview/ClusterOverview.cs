@@ -14,30 +14,25 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
     /// <summary>The same for each earlier deployment that is still under way.</summary>
     public string[] OtherDeployments { get => field ?? []; init; }
 
-    /// <summary>The commands that wait for their turn, the first one first. Null before 0.7.0.</summary>
+    /// <summary>The commands that wait for their turn, the first one first.</summary>
     public IReadOnlyList<QueuedCommand>? WaitingCommands { get; init; }
 
     /// <summary>As <see cref="Deployment"/> for each deployment in the history, for the events.</summary>
     [JsonIgnore]
     public IEnumerable<string> Deployments { get; init; } = [];
 
-    /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public EtcdHealth? Etcd { get; init; }
 
-    /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public IReadOnlyList<HaltedDrain>? HaltedDrains { get; init; }
 
     /// <summary>The progress of a reboot that is under way or has ended lately, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Reboot { get; init; }
 
-    /// <summary>Null in the answer of a fleetd of an earlier release.</summary>
     public IReadOnlyList<RouteRow>? Routes { get; init; }
 
-    /// <inheritdoc cref="Routes"/>
     public IReadOnlyList<IngressRow>? Ingresses { get; init; }
 
-    /// <summary>Null before 0.5.0.</summary>
     public IReadOnlyList<Alert>? Alerts { get; init; }
 
     /// <summary>The secret with the receiver of the alerts. Null while none are sent.</summary>
@@ -98,7 +93,7 @@ public sealed record UnitRow(
     public static ImmutableArray<string> States { get; } =
         [Running, Pending, Restarting, Unready, Failed, Lost, Starting, Stopping, Inactive, Stopped, Skipped, Unknown];
 
-    /// <summary>For a pending unit: a short form of <see cref="Detail"/>. Null before 0.6.0.</summary>
+    /// <summary>For a pending unit: a short form of <see cref="Detail"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Cause { get; init; }
 

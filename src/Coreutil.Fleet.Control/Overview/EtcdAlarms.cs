@@ -7,7 +7,7 @@ public static class EtcdAlarms
 {
     public const string DiskFull = HealthReport.DiskFull;
 
-    /// <summary>The words of members without codes: releases before 0.6.0. Those in capitals come from etcd 3.5 and later.</summary>
+    /// <summary>The words are those of upstream etcd, whose members report no codes.</summary>
     private static readonly (string Name, string[] Words)[] _alarms =
     [
         (DiskFull, ["no space left"]),

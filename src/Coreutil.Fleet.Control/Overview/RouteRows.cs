@@ -14,10 +14,10 @@ public sealed record RouteRow(string Url, string Service, int Healthy, DateTimeO
     /// <summary>Begins the warning of a route whose password admits nobody.</summary>
     public const string ClosedPrefix = "it is closed: ";
 
-    /// <summary>The machines whose ingress runs, reaches a healthy instance and has loaded the certificate. Null before 0.5.0.</summary>
+    /// <summary>The machines whose ingress runs, reaches a healthy instance and has loaded the certificate.</summary>
     public IReadOnlyList<string>? ServedBy { get; init; }
 
-    /// <summary>Names the instances that an ingress cannot reach, and the checks that prove little. Null before 0.5.0.</summary>
+    /// <summary>Names the instances that an ingress cannot reach, and the checks that prove little.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
 }
 
@@ -55,17 +55,14 @@ internal static class RouteRows
             var healthy = table.FindHealthy(units);
             var record = route.IsSecure ? snapshot.Certificates.GetValueOrDefault(route.Host) : null;
             bool lacksSource = route.IsSecure && !hasAcme && secrets[route.Host] is null;
-            int revision = units[0].Application.Site.RevisionOfIngress;
-            var serving = ingresses.Where(machine => machine.Revision >= revision && Serves(machine.Ingress!, route, record, presumed));
-            var tooOld = ingresses.Where(machine => machine.Revision < revision)
-                .Select(machine => $"the ingress on {machine.PublicIp} is too old for its settings: upgrade it");
+            var serving = ingresses.Where(machine => Serves(machine.Ingress!, route, record, presumed));
             var ofInstances = presumed.SelectMany(state => WarningsOf(state, units[0].Service, warnings));
             bool lacksPrimary = presumed is [] && units.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => state.IsStandby);
             ofInstances = lacksPrimary ? ["standbys do not count, and no healthy instance passes CheckPrimary="] : ofInstances;
             return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(record))
             {
                 ServedBy = [.. serving.Select(machine => machine.Id)],
-                Warnings = [.. closed[route.Address].Union(tooOld).Union(ofInstances)],
+                Warnings = [.. closed[route.Address].Union(ofInstances)],
             };
         }
     }

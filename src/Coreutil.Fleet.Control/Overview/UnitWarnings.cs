@@ -66,7 +66,7 @@ internal static class UnitWarnings
             yield return StaleSecrets.Describe(secret);
         }
 
-        // Only an older fleetd removes a secret that is in use. A unit without a machine names the secret as its reason to wait.
+        // A stored registry may lack a secret that is in use. A unit without a machine names the secret as its reason to wait.
         bool isPlaced = job.TargetMachine is not null || job.IsGlobal;
         foreach (string secret in job.Application.SecretNames.Where(name => isPlaced && snapshot.CurrentSecret(name) is null))
         {

@@ -24,19 +24,11 @@ internal static class Claims
 
     private static readonly Claim _cluster = new(Reservation.Cluster, Reservation.Shared);
 
-    /// <summary>False while a machine has an older release, whose engine would abandon all deployments but the last.</summary>
-    public static bool AreKnown(RegistrySnapshot snapshot) => snapshot.Machines.Values.All(one => one.Revision >= Revisions.Release06);
-
     /// <summary>A deployment has the units that it changes to itself, with the old and the new files, and shares the others.</summary>
     /// <param name="secrets">The values that it brings.</param>
     public static Reservation OfDeployment(Proposal proposal, string? app, SecretVersion[] secrets)
     {
         var before = proposal.Before;
-        if (!AreKnown(before))
-        {
-            return Reservation.Everything;
-        }
-
         // The deployments of one application share a history, in which a rollback must find their order.
         bool hasHistory = secrets.Length == 0 || proposal.Changed.Count > 0;
         List<Claim> claims = hasHistory ? [new(app is null ? "history without --app" : Application(app))] : [];

@@ -96,8 +96,8 @@ public static class Schedule
             { TargetMachine: { } on } when !state.Machines.ContainsKey(on) && IsStuck(job, on, board) => WhyStuck(job, state, board),
             { TargetMachine: { } on } when !state.Machines.ContainsKey(on) => $"its Machine({on}) does not answer; it stays assigned until the engine takes it away",
             { TargetMachine: { } on } when WhyLeave(job, on, state, board) is { } reason => $"leaves Machine({on}): {reason}",
-            { TargetMachine: { } on } when state.IsTooOldFor(job, on) =>
-                $"it is unloaded, because its settings need a later release than Machine({on}) has: upgrade that machine",
+            { TargetMachine: { } on } when Placement.FindReleaseObstacle(state.Machines[on]) is { } release =>
+                $"it is unloaded, because {release}",
             { TargetMachine: { } on } when FindSticky(job, on, board) is { } setting =>
                 $"scheduled to Machine({on}), where {setting} keeps it",
             { TargetMachine: { } on } when state.Drains.ContainsKey(on) => $"scheduled to Machine({on})",

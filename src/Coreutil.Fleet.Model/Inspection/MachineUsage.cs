@@ -12,7 +12,7 @@ public sealed record MachineUsage(
     string Id, ImmutableArray<UnitUsage> Units, double? Cpu = null, int? Cores = null, long? Memory = null, long? MemoryTotal = null,
     string? Error = null)
 {
-    /// <summary>The fullest comes first. Null before 0.5.0.</summary>
+    /// <summary>The fullest comes first. Null if the machine has an error.</summary>
     public DiskUse[]? Disks { get; init; }
 
     /// <summary>The last hour of the machine's ingress. Null unless the request has asked for it.</summary>

@@ -6,19 +6,13 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
 
-/// <summary>The settings of [X-Fleet] for secrets, downloads, jobs and repair. A fleetd knows them from revision 3 on.</summary>
+/// <summary>The settings of [X-Fleet] for secrets, downloads, jobs and repair. fleet 1.0 knows none of them.</summary>
 public sealed record ApplicationSettings
 {
-    /// <summary>The lowest revision of a machine that can run a unit with these settings.</summary>
-    public const int Revision = 3;
-
     public static ApplicationSettings None { get; } = new();
 
-    /// <summary>The name of the first setting that needs <see cref="NeededRevision"/>, or null if any fleetd can run the unit.</summary>
+    /// <summary>The name of the first setting that needs coreutil, or null if fleet 1.0 can run the unit too.</summary>
     public string? Used { get; private init; }
-
-    /// <summary>The lowest revision of a fleetd that can run or place the unit.</summary>
-    public int NeededRevision { get; private init; } = XFleetSetting.AnyRevision;
 
     /// <summary>The names of the secrets that the unit gets, as files or as variables.</summary>
     public ImmutableArray<string> Credentials { get; private init; } = [];
@@ -118,7 +112,7 @@ public sealed record ApplicationSettings
 
     internal static (ApplicationSettings Settings, SettingError? Mistake) Read(XFleetSection section)
     {
-        var (revision, used) = section.FindNeededRevision();
+        string? used = section.FindNativeSetting();
         bool isOnce = section.One(XFleetTable.Once) == true;
         if (used is null && !isOnce)
         {
@@ -144,7 +138,6 @@ public sealed record ApplicationSettings
         var settings = new ApplicationSettings
         {
             Used = used,
-            NeededRevision = revision,
             Credentials = credentials,
             Secrets = [.. SecretPins.Read(file).Where(secret => credentials.Contains(secret.Name))],
             FileSecrets = [.. SecretPins.Read(file).Where(secret => files.Contains(secret.Name))],
@@ -183,7 +176,7 @@ public sealed record ApplicationSettings
         }
 
         string type = UnitName.Suffix(section.Unit);
-        if (type != "service" && settings.Used is { } used && !(type == "timer" && used == "Once"))
+        if (type != "service" && section.ListNativeSettings().FirstOrDefault(name => (type, name) != ("timer", "Once")) is { } used)
         {
             return new(used, $"{used}= has no effect in a {type} unit: write it into the service");
         }
@@ -271,7 +264,6 @@ public sealed record ApplicationSettings
             Headers = section.All(XFleetTable.RouteHeader),
             Redirects = [.. redirects.Distinct()],
             MainHost = main,
-            RevisionOfIngress = section.FindRevisionOfIngress().Revision,
         };
     }
 

@@ -9,9 +9,6 @@ namespace Coreutil.Fleet.Jobs;
 /// <param name="Sha256">64 hexadecimal digits in lower case.</param>
 public sealed record FetchItem(Uri Url, string Sha256)
 {
-    /// <summary>The lowest revision of a fleetd that knows the options and uploads.</summary>
-    public const int RevisionOfOptions = 5;
-
     /// <summary>Begins the address of a file that the members keep. Its name follows.</summary>
     public const string UploadPrefix = $"{UploadScheme}:";
 
@@ -62,14 +59,6 @@ public sealed record FetchItem(Uri Url, string Sha256)
     /// <summary>Continues a sentence about the line. It quotes nothing, because the line may have a password.</summary>
     public static string? FindError(string text) => Read(text).Error;
 
-    /// <summary>Also works on a line whose specifiers are not expanded.</summary>
-    public static int RevisionOf(string line)
-    {
-        bool isUpload = line.TrimStart().StartsWith(UploadPrefix, StringComparison.OrdinalIgnoreCase);
-        bool hasOptions = XFleetSyntax.Words(line).Skip(WordsBeforeOptions).Any(IsOption);
-        return isUpload || hasOptions ? RevisionOfOptions : ApplicationSettings.Revision;
-    }
-
     /// <summary>Also works on a line with specifiers in its options.</summary>
     public static FetchItem? ParseWithoutOptions(string line) =>
         XFleetSyntax.Words(line) is [var address, var checksum, ..] ? ParseSource(address, checksum) : null;
@@ -92,7 +81,7 @@ public sealed record FetchItem(Uri Url, string Sha256)
     {
         if (LocalFetch.Parse(text) is not null)
         {
-            return (null, "names a local path, which only fleetctl 0.4.0 or later can upload");
+            return (null, "names a local path, which only coreutil's fleetctl can upload");
         }
 
         if (XFleetSyntax.Words(text) is not [var address, var checksum, .. var words] || ParseSource(address, checksum) is not { } source)

@@ -9,11 +9,6 @@ public sealed record Job
 
     public required StoredUnit Unit { get; init; }
 
-    /// <summary>
-    /// The revision that the file needs, as the fleetd that has stored it knew. It may be a later one than this fleetd's. 0 if any will do.
-    /// </summary>
-    public int StoredRevision { get; init; }
-
     public required TargetState TargetState { get; init; }
 
     /// <summary>The machine that the engine selected. Null if there is none, and for global units.</summary>
@@ -44,7 +39,7 @@ public sealed record Job
 
     public RepairRecord? Repairs { get; init; }
 
-    /// <summary>Differs for each stop by a user. An earlier release leaves it when it starts the unit.</summary>
+    /// <summary>Differs for each stop by a user. fleet 1.0 leaves it when it starts the unit.</summary>
     public string? StopId { get; init; }
 
     /// <summary>The store's index of that stop.</summary>
@@ -90,7 +85,6 @@ public sealed record Job
     public Job With(StoredUnit file) => this with
     {
         Unit = file,
-        StoredRevision = file.Hash == Unit.Hash ? StoredRevision : 0,
         Exceptions = JobVersion.NoExceptions,
         Requirements = UnitText.ReadRequirements(Name, UnitText.Read(file.Text)),
     };
@@ -102,10 +96,7 @@ public sealed record Job
 public sealed record StoredUnit(string Hash, string Text)
 {
     /// <summary>True if the file has <see cref="ApplicationSettings"/>.</summary>
-    public bool NeedsNewerFleetd => NeededRevision >= ApplicationSettings.Revision;
-
-    /// <inheritdoc cref="ApplicationSettings.NeededRevision"/>
-    public int NeededRevision => new XFleetSection("", new(UnitText.Read(Text))).FindNeededRevision().Revision;
+    public bool NeedsNewerFleetd => new XFleetSection("", new(UnitText.Read(Text))).FindNativeSetting() is not null;
 }
 
 /// <summary>A move or restore has taken a unit off the machine of its <c>MachineID=</c>. It counts while the file has that line.</summary>

@@ -95,7 +95,7 @@ public sealed record UnitRun(
     private const string MarkedAsDone = "marked as done by a user";
 
     /// <summary>
-    /// True if a condition has skipped the start. The result is then <see cref="RunResult.Succeeded"/>, because 0.3.0 reads no further
+    /// True if a condition has skipped the start. The result is then <see cref="RunResult.Succeeded"/>XXX
     /// value, and because a deployment goes on after such a job.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Migrations;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -21,10 +22,10 @@ public static class SecretPins
     /// <summary>Returns the file as its author has written it.</summary>
     public static UnitFile Remove(UnitFile file)
     {
-        return new([.. RevisionMark.WithRoutes(file).Where(option => !IsAdded(option))]);
+        return new([.. StoredMarks.WithRoutes(file).Where(option => !IsAdded(option))]);
 
         static bool IsAdded(UnitOption option) =>
-            option.Section == XFleetRequirements.Section && (option.Name == Setting || RevisionMark.IsMet(option.Value));
+            option.Section == XFleetRequirements.Section && (option.Name == Setting || StoredMarks.IsMark(option.Value));
     }
 
     /// <summary>Returns the unit with other versions of its secrets.</summary>

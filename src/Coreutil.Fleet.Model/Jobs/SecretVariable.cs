@@ -6,9 +6,6 @@ namespace Coreutil.Fleet.Jobs;
 /// <param name="Name">The variable. Null: the secret is a whole environment file.</param>
 public sealed record SecretVariable(string? Name, string Secret)
 {
-    /// <summary>The lowest revision of a fleetd that knows these settings.</summary>
-    public const int Revision = 5;
-
     /// <summary>Reads <c>VARIABLE=SECRET</c>. Returns null for any other text.</summary>
     public static SecretVariable? Parse(string text) =>
         text.Split('=') is [var name, var secret] && EnvironmentText.IsName(name) && SecretVersion.IsName(secret)

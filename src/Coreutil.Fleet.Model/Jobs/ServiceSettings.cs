@@ -16,14 +16,6 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     /// <summary>Stands for the unit's <c>$PORT</c>, until its machine has chosen that.</summary>
     public const int OwnPort = 0;
 
-    /// <summary>The lowest revision of a fleetd that knows <c>Port=</c>, <c>Route=</c> and <c>Connect=</c>.</summary>
-    public const int RevisionOfPorts = 5;
-
-    /// <summary>The lowest revision of a fleetd that knows the times of checks and drains, and whose ingress reports requests.</summary>
-    public const int RevisionOfDrains = 6;
-
-    public const int RevisionOfPrimaries = 7;
-
     public const int LongestDrainSeconds = 3600;
 
     /// <summary>The scheme of the check that only waits until a port accepts a connection.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Go;
+using Coreutil.Fleet.Migrations;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -17,18 +18,10 @@ public sealed record XFleetRequirements
     public const string Section = "X-Fleet";
 
     /// <summary>
-    /// A requirement that no machine has. An older fleetd reads it in every unit with <see cref="ApplicationSettings"/>, so it does not
+    /// A requirement that no machine has. fleet 1.0 reads it in every unit with <see cref="ApplicationSettings"/>, so it does not
     /// run a unit whose settings it would ignore.
     /// </summary>
     public const string NewerFleetd = "fleetd=newer";
-
-    /// <summary>The first revision that records data, and knows <c>Sticky=strict</c>.</summary>
-    public const int RevisionOfData = 6;
-
-    internal const int RevisionOfMembersOnly = 5;
-
-    /// <summary>The first revision that knows <c>Surge=</c> and <c>DeployTimeoutSec=</c>.</summary>
-    public const int RevisionOfSurge = 6;
 
     // This field must come first, because the following initialisers use it and run in textual order.
     private static readonly ImmutableSortedSet<string> _noWords = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
@@ -138,9 +131,9 @@ public sealed record XFleetRequirements
         var stickiness = keepsVolumes || application.HasBackupLine ? Stickiness.Strict : section.One(XFleetTable.Sticky);
         bool hasData = application.Container?.Volumes.Any(volume => volume.IsWritable) == true;
 
-        // An older fleetd copies its own view of a template into a new instance.
+        // fleet 1.0 copies its own view of a template into a new instance.
         var metadata = section.All(XFleetTable.MachineMetadata)
-            .Where(pair => application.Used is null || (pair != NewerFleetd && !RevisionMark.IsMet(pair)));
+            .Where(pair => application.Used is null || (pair != NewerFleetd && !StoredMarks.IsMark(pair)));
         return new()
         {
             MachineId = section.One(XFleetTable.MachineId),

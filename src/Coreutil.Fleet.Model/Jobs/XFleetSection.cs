@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Migrations;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
@@ -10,7 +11,7 @@ public sealed class XFleetSection(string unit, UnitFile file)
 {
     private const int LongestList = 100;
 
-    private readonly Dictionary<string, string[]> _lines = RevisionMark.WithRoutes(file)
+    private readonly Dictionary<string, string[]> _lines = StoredMarks.WithRoutes(file)
         .Where(option => option.Section == XFleetRequirements.Section)
         .GroupBy(option => option.Name, option => option.Value, StringComparer.Ordinal)
         .ToDictionary(lines => lines.Key, lines => lines.ToArray(), StringComparer.Ordinal);
@@ -33,36 +34,14 @@ public sealed class XFleetSection(string unit, UnitFile file)
         where message is not null
         select new SettingError(setting.Name, message)).FirstOrDefault();
 
+    /// <summary>Returns the first setting that keeps fleet 1.0 from running the unit, or null.</summary>
+    public string? FindNativeSetting() => ListNativeSettings().FirstOrDefault();
+
     /// <summary>The result does not depend on the unit's name, because a template and its instances share one stored file.</summary>
-    public (int Revision, string? Setting) FindNeededRevision()
+    internal IEnumerable<string> ListNativeSettings()
     {
-        (int Revision, string? Setting) needed =
-            file.HasSection(ContainerSection.Stored) ? (ContainerSection.Revision, "Image") : (XFleetSetting.AnyRevision, null);
-        return FindHighestRevision(XFleetTable.Rows, needed);
-    }
-
-    /// <summary>Like <see cref="FindNeededRevision"/>, for <c>Route=</c> and the settings that need it, which an ingress reads.</summary>
-    public (int Revision, string? Setting) FindRevisionOfIngress()
-    {
-        var ofRoutes = XFleetTable.Rows.Where(row => row.DependsOn(XFleetTable.Route));
-        return FindHighestRevision(Has(XFleetTable.Route) ? ofRoutes : [], (XFleetSetting.AnyRevision, null));
-    }
-
-    private (int Revision, string? Setting) FindHighestRevision(IEnumerable<XFleetSetting> rows, (int Revision, string? Setting) needed)
-    {
-        foreach (var setting in rows)
-        {
-            foreach (string line in LinesOf(setting))
-            {
-                int revision = setting.Revision(line);
-                if (revision > needed.Revision)
-                {
-                    needed = (revision, setting.Name);
-                }
-            }
-        }
-
-        return needed;
+        var names = XFleetTable.Rows.Where(row => LinesOf(row).Any(row.NeedsCoreutil)).Select(row => row.Name);
+        return file.HasSection(ContainerSection.Stored) ? names.Prepend("Image") : names;
     }
 
     private static int LimitOf(XFleetSetting setting) => setting.IsUpstream ? int.MaxValue : LongestList;

@@ -13,9 +13,6 @@ public enum XFleetCount
 /// <summary>A row of <see cref="XFleetTable"/>.</summary>
 public abstract class XFleetSetting(string name)
 {
-    /// <summary>The revision of a setting that needs no particular fleetd.</summary>
-    public const int AnyRevision = 1;
-
     public string Name => name;
 
     /// <summary>The names in fleet before 0.8. Their values come after those of <see cref="Name"/>.</summary>
@@ -34,8 +31,8 @@ public abstract class XFleetSetting(string name)
     /// <summary>A value consists of words with quotes, which its own parser divides.</summary>
     public bool HasParts { get; init; }
 
-    /// <summary>Returns the lowest revision of a fleetd that may run a unit with this line.</summary>
-    public Func<string, int> Revision { get; init; } = _ => AnyRevision;
+    /// <summary>True if fleet 1.0 must not run a unit with this line, because it would ignore it.</summary>
+    public Func<string, bool> NeedsCoreutil { get; init; } = _ => false;
 
     /// <summary>Describes a valid value. It continues a sentence that ends with "is not".</summary>
     public string Expected { get; init; } = "valid";
@@ -54,7 +51,7 @@ public abstract class XFleetSetting(string name)
     /// <summary>It gives the unit its place or an input, so <c>fleetctl run --command</c> keeps it.</summary>
     public bool SuitsAnyCommand { get; init; }
 
-    /// <summary>The setting without which this one has no effect. If that is <c>Route=</c>, each ingress needs the revision too.</summary>
+    /// <summary>The setting without which this one has no effect.</summary>
     public XFleetSetting? Needs { get; init; }
 
     /// <summary>Returns a warning about a value that does not mean what it seems to, or null.</summary>

@@ -8,7 +8,7 @@ using static Coreutil.Fleet.Jobs.XFleetSyntax;
 namespace Coreutil.Fleet.Jobs;
 
 /// <summary>
-/// The settings of [X-Fleet]. A row gives a setting its syntax, its errors, its warnings, and its protection from older machines.
+/// The settings of [X-Fleet]. A row gives a setting its syntax, its errors, its warnings, and its protection from fleet 1.0.
 /// A released row must keep its syntax, because stored units would otherwise change their machines.
 /// </summary>
 public static class XFleetTable
@@ -86,8 +86,7 @@ public static class XFleetTable
     public static XFleetSetting<Stickiness?> Sticky { get; } = Add<Stickiness?>(new("Sticky", FlagOrStrict)
     {
         Expected = "true or false, or strict",
-        Revision = line =>
-            FlagOrStrict(line.Trim('"')) == Stickiness.Strict ? XFleetRequirements.RevisionOfData : XFleetSetting.AnyRevision,
+        NeedsCoreutil = line => FlagOrStrict(line.Trim('"')) == Stickiness.Strict,
         UselessOn = unit => unit is { IsSticky: true, IsGlobal: true } ? "a global unit" : null,
         SuitsAnyCommand = true,
     });
@@ -95,7 +94,7 @@ public static class XFleetTable
     public static XFleetSetting<bool?> MembersOnly { get; } = Add<bool?>(new("MembersOnly", Flag)
     {
         Expected = "true or false",
-        Revision = line => Flag(line.Trim('"')) == false ? XFleetSetting.AnyRevision : XFleetRequirements.RevisionOfMembersOnly,
+        NeedsCoreutil = line => Flag(line.Trim('"')) != false,
         SuitsAnyCommand = true,
     });
 
@@ -111,7 +110,7 @@ public static class XFleetTable
         Expected = "a path, or a URL such as http://:8008/primary",
         HasUrl = true,
         Warn = line => line.FindInAddress(),
-        Revision = _ => ServiceSettings.RevisionOfPrimaries,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<TimeSpan?> CheckTimeoutSec { get; } = Add(CheckTime("CheckTimeoutSec"));
@@ -148,7 +147,7 @@ public static class XFleetTable
         Expected = SecretVersion.FormOfName,
         Count = XFleetCount.All,
         Split = UnquotedWords,
-        Revision = _ => ApplicationSettings.Revision,
+        NeedsCoreutil = _ => true,
         SuitsAnyCommand = true,
     });
 
@@ -158,7 +157,7 @@ public static class XFleetTable
             Explain = _ => $"is not VARIABLE=SECRET, where SECRET is {SecretVersion.FormOfName}",
             Count = XFleetCount.All,
             Split = UnquotedWords,
-            Revision = _ => SecretVariable.Revision,
+            NeedsCoreutil = _ => true,
             SuitsAnyCommand = true,
         });
 
@@ -168,7 +167,7 @@ public static class XFleetTable
             Expected = SecretVersion.FormOfName,
             Count = XFleetCount.All,
             Split = UnquotedWords,
-            Revision = _ => SecretVariable.Revision,
+            NeedsCoreutil = _ => true,
             SuitsAnyCommand = true,
         });
 
@@ -178,7 +177,7 @@ public static class XFleetTable
         Count = XFleetCount.All,
         Split = line => [Joined(line)],
         HasParts = true,
-        Revision = line => FetchItem.RevisionOf(Joined(line)),
+        NeedsCoreutil = _ => true,
         HasUrl = true,
         Warn = line => line.FindInDownload(),
         SuitsAnyCommand = true,
@@ -194,7 +193,7 @@ public static class XFleetTable
     public static XFleetSetting<VolumeLife?> ImageVolumes { get; } = Add<VolumeLife?>(new("ImageVolumes", Quadlets.ImageVolumes.Parse)
     {
         Expected = "same-image, keep or discard",
-        Revision = _ => XFleetRequirements.RevisionOfData,
+        NeedsCoreutil = _ => true,
         UselessOn = unit => unit.Application.ImageVolumes switch
         {
             null => "a unit that is no .container file",
@@ -207,7 +206,7 @@ public static class XFleetTable
     public static XFleetSetting<string> Backup { get; } = Add<string>(new("Backup", SecretName)
     {
         Explain = _ => $"is not {SecretVersion.FormOfName}",
-        Revision = _ => XFleetRequirements.RevisionOfData,
+        NeedsCoreutil = _ => true,
         SuitsAnyCommand = true,
     });
 
@@ -215,39 +214,39 @@ public static class XFleetTable
     {
         Expected = "a time of OnCalendar=, such as hourly or 03:00",
         Needs = Backup,
-        Revision = Backup.Revision,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<TimeSpan?> BackupKeep { get; } = Add<TimeSpan?>(new("BackupKeep", KeepOrInfinity)
     {
         Expected = "a time from 1h to 68y, such as 30d, or infinity",
         Needs = Backup,
-        Revision = line => line.Trim('"') == BackupSettings.Infinity ? BackupSettings.RevisionOfWords : Backup.Revision(line),
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<TimeSpan?> BackupPause { get; } = Add<TimeSpan?>(new("BackupPause", PauseOrNo)
     {
         Expected = "a time from 1s to 1h, or no",
         Needs = Backup,
-        Revision = Backup.Revision,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<bool?> Once { get; } = Add<bool?>(new("Once", Flag)
     {
         Expected = "true or false",
-        Revision = line => Flag(line.Trim('"')) == true ? ApplicationSettings.Revision : XFleetSetting.AnyRevision,
+        NeedsCoreutil = line => Flag(line.Trim('"')) == true,
     });
 
     public static XFleetSetting<TimeSpan?> CheckRestartSec { get; } = Add<TimeSpan?>(new("CheckRestartSec", Seconds(1, 3600))
     {
         Expected = "a time from 1s to 1h",
-        Revision = _ => ApplicationSettings.Revision,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<int?> MoveAfterRestarts { get; } = Add<int?>(new("MoveAfterRestarts", Number(1, 1000))
     {
         Expected = "a number from 1 to 1000",
-        Revision = _ => ApplicationSettings.Revision,
+        NeedsCoreutil = _ => true,
         UselessOn = unit => unit.IsGlobal || unit.IsSticky || unit.MachineId is not null
             ? "a unit with Global=, Sticky= or MachineID=, which cannot move"
             : null,
@@ -256,7 +255,7 @@ public static class XFleetTable
     public static XFleetSetting<int?> Port { get; } = Add<int?>(new("Port", PortOrAuto)
     {
         Expected = "auto or a port",
-        Revision = _ => ServiceSettings.RevisionOfPorts,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<Route> Route { get; } = Add<Route>(new("Route", Routes.Route.Parse)
@@ -265,7 +264,7 @@ public static class XFleetTable
         Count = XFleetCount.All,
         Split = UnquotedWords,
         HasUrl = true,
-        Revision = line => line.Contains("://*.", StringComparison.Ordinal) ? SiteSettings.Revision : ServiceSettings.RevisionOfPorts,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<string> RouteCertificate { get; } = Add<string>(new("RouteCertificate", SecretName)
@@ -280,9 +279,7 @@ public static class XFleetTable
         Explain = _ => $"is neither {SiteSettings.NoPassword} nor {SecretVersion.FormOfName}",
         RefusesEmpty = true,
         Needs = Route,
-
-        // Also for none, which thereby hides the route around a protected prefix from an older ingress.
-        Revision = _ => SiteSettings.Revision,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<string> RouteRedirect { get; } = Add<string>(new("RouteRedirect", Routes.Route.ParseHost)
@@ -291,7 +288,7 @@ public static class XFleetTable
         Count = XFleetCount.All,
         Split = UnquotedWords,
         Needs = Route,
-        Revision = _ => SiteSettings.Revision,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<RouteHeader> RouteHeader { get; } = Add<RouteHeader>(new("RouteHeader", Routes.RouteHeader.Parse)
@@ -301,7 +298,7 @@ public static class XFleetTable
         Split = line => [Joined(line)],
         HasUrl = true,
         Needs = Route,
-        Revision = _ => SiteSettings.Revision,
+        NeedsCoreutil = _ => true,
     });
 
     public static XFleetSetting<bool?> RouteCompression { get; } = Add(RouteFlag("RouteCompression"));
@@ -313,7 +310,7 @@ public static class XFleetTable
         {
             Expected = "a time of at most 1h",
             Needs = Route,
-            Revision = _ => ServiceSettings.RevisionOfDrains,
+            NeedsCoreutil = _ => true,
         });
 
     public static XFleetSetting<Connection> Connect { get; } = Add<Connection>(new("Connect", Connection.Parse)
@@ -321,21 +318,21 @@ public static class XFleetTable
         Expected = Connection.Form,
         Count = XFleetCount.All,
         Split = UnquotedWords,
-        Revision = _ => ServiceSettings.RevisionOfPorts,
+        NeedsCoreutil = _ => true,
         SuitsAnyCommand = true,
     });
 
     public static XFleetSetting<bool?> Surge { get; } = Add<bool?>(new("Surge", Flag)
     {
         Expected = "true or false",
-        Revision = line => Flag(line.Trim('"')) == false ? XFleetSetting.AnyRevision : XFleetRequirements.RevisionOfSurge,
+        NeedsCoreutil = line => Flag(line.Trim('"')) != false,
         UselessOn = unit => unit.IsGlobal || unit.IsOneTime ? "a global unit or a command" : null,
     });
 
     public static XFleetSetting<TimeSpan?> DeployTimeoutSec { get; } = Add<TimeSpan?>(new("DeployTimeoutSec", Seconds(1, 3600))
     {
         Expected = "a time from 1s to 1h",
-        Revision = _ => XFleetRequirements.RevisionOfSurge,
+        NeedsCoreutil = _ => true,
     });
 
     /// <summary>Only a deployment reads it, through <see cref="InstanceCount"/>.</summary>
@@ -345,7 +342,7 @@ public static class XFleetTable
     public static XFleetSetting<string> CredentialVersion { get; } = Add<string>(new(SecretPins.Setting, AnyText)
     {
         Count = XFleetCount.All,
-        Revision = line => line == SecretPins.NoBackupSecret ? BackupSettings.RevisionOfWords : XFleetSetting.AnyRevision,
+        NeedsCoreutil = line => line == SecretPins.NoBackupSecret,
         SuitsAnyCommand = true,
     });
 
@@ -356,14 +353,14 @@ public static class XFleetTable
     {
         Expected = "a time from 1s to 1h",
         Needs = Check,
-        Revision = _ => ServiceSettings.RevisionOfDrains,
+        NeedsCoreutil = _ => true,
     };
 
     private static XFleetSetting<bool?> RouteFlag(string name) => new(name, Flag)
     {
         Expected = "true or false",
         Needs = Route,
-        Revision = line => Flag(line.Trim('"')) == false ? XFleetSetting.AnyRevision : SiteSettings.Revision,
+        NeedsCoreutil = line => Flag(line.Trim('"')) != false,
     };
 
     private static XFleetSetting<T> Add<T>(XFleetSetting<T> row)

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Containers;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Machines;
@@ -8,7 +7,8 @@ namespace Coreutil.Fleet.Machines;
 /// <summary>A machine in the cluster. Metadata set through the API overrides the configured metadata.</summary>
 public sealed record MachineState
 {
-    public const int CurrentRevision = RevisionMark.Current;
+    /// <summary>Continues a sentence about a machine that is not <see cref="IsNative"/>.</summary>
+    public const string UpstreamAdvice = "runs fleet 1.0: install coreutil there";
 
     public required string Id { get; init; }
 
@@ -47,14 +47,6 @@ public sealed record MachineState
     public bool IsNative { get; init; }
 
     /// <summary>
-    /// The additions of coreutil that the machine's fleetd knows. Revision 1 is that of d8eabb7 and caacb7b. Revision 2 publishes the
-    /// results of starts, and its engine carries out restarts. Revision 3 knows secrets, downloads, jobs and repair. Revision 4 works
-    /// with an etcd whose two APIs share their keys. Revision 5 knows the options of <c>Fetch=</c>. Revision 6 lets requests end
-    /// before a stop.
-    /// </summary>
-    public int Revision { get; init; } = CurrentRevision;
-
-    /// <summary>
     /// Null while fleetd runs. An ending fleetd names the units that it may have started, because it will start no others.
     /// </summary>
     public ImmutableArray<string>? LeavesWith { get; init; }
@@ -68,7 +60,7 @@ public sealed record MachineState
     /// <summary>The processor, as images name it. Only a machine with an engine publishes it.</summary>
     public string Architecture { get; init; } = "";
 
-    /// <summary>A random ID that a machine loses with its disk, even if it keeps its own ID. Null before 0.5.0.</summary>
+    /// <summary>A random ID that a machine loses with its disk, even if it keeps its own ID. Null for fleet 1.0.</summary>
     public string? Disk { get; init; }
 
     public bool HasRestic { get; init; }
@@ -76,12 +68,12 @@ public sealed record MachineState
     /// <summary>The paths of our programs in /usr/bin that are missing there, or run another program.</summary>
     public ImmutableArray<string> LackingPaths { get; init; } = [];
 
-    /// <summary>One of <see cref="PackageManagers.Programs"/>. Null if the machine has none, and before 0.6.0.</summary>
+    /// <summary>One of <see cref="PackageManagers.Programs"/>. Null if the machine has none.</summary>
     public string? PackageManager { get; init; }
 
     public string ResticAdvice => $"it lacks restic, which Backup= needs: {PackageManagers.Advise(PackageManager, "restic")}";
 
-    /// <summary>The machine stops its units when it is cut off. False before 0.5.0.</summary>
+    /// <summary>The machine stops its units when it is cut off.</summary>
     public bool HasFence { get; init; }
 
     public bool CanReboot { get; init; }
@@ -89,7 +81,7 @@ public sealed record MachineState
     /// <summary>The machine has /run/reboot-required, or its units or daemons run a library that an update has replaced.</summary>
     public bool NeedsReboot { get; init; }
 
-    /// <inheritdoc cref="LoadedVolumes"/>
+    /// <summary>The notes of loaded volumes that the engine imports, with their times.</summary>
     public ImmutableSortedDictionary<string, string> DataOf { get; init; } = NoMetadata;
 
     public MachineVitals Vitals { get; init; } = MachineVitals.None;
@@ -103,13 +95,13 @@ public sealed record MachineState
     /// <summary>The cluster has <c>--private-ports</c>. Like <see cref="IsMember"/>, this comes from the roster.</summary>
     public bool HasPrivatePorts { get; init; }
 
-    /// <summary>Null before 0.5.0, and on a machine without a roster.</summary>
+    /// <summary>Null on a machine without a roster.</summary>
     public PortFilterState? PortFilter { get; init; }
 
     /// <summary>Why the machine cannot close the ports of its units, or null.</summary>
     public string? FilterObstacle => this switch
     {
-        { Revision: < Revisions.Release05 } => $"it has {Revisions.Describe(Revision)}: upgrade it",
+        { IsNative: false } => $"it {UpstreamAdvice}",
         { PortFilter: null } => "it is not in the roster: let it join with 'coreutil setup'",
         _ => PortFilter.Error,
     };

@@ -49,9 +49,6 @@ public sealed record UnitOrder(DesiredUnit Unit, string? TargetMachine);
 /// <param name="Layout">Null: the leader is new and has not written assignments yet.</param>
 public sealed record LeaseHolder(string MachineId, int Version, RegistryLayout? Layout)
 {
-    /// <summary>The engine does not know <see cref="ApplicationSettings"/>.</summary>
-    public bool IsOlder => Revision is null;
-
-    /// <summary>The revision of the engine's fleetd. Null for upstream fleet and for releases before 0.3.0.</summary>
-    public int? Revision { get; init; }
+    /// <summary>False for the engine of fleet 1.0, which does not know <see cref="ApplicationSettings"/>.</summary>
+    public bool IsNative { get; init; }
 }

@@ -1,6 +1,5 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
-using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -86,9 +85,7 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
         _unanswered = null;
     }
 
-    /// <summary>An engine of an earlier revision knows fewer operations and settings, so it leads only while no later one can.</summary>
-    private bool IsOutdated(LeaseHolder holder) =>
-        holder.Version < version || (holder.Version == version && holder.Revision < MachineState.CurrentRevision);
+    private bool IsOutdated(LeaseHolder holder) => holder.Version < version;
 
     private async Task<bool> TrySetAsync(string value, SetOptions options, CancellationToken cancel)
     {

@@ -11,7 +11,7 @@ namespace Coreutil.Fleet.Registry;
 public sealed partial class EtcdRegistry
 {
     /// <summary>
-    /// No engine leads while <c>engine/version</c> is higher than its own protocol. Engines of revision 3 know that this number is no
+    /// No engine leads while <c>engine/version</c> is higher than its own protocol. Engines of coreutil know that this number is no
     /// protocol.
     /// </summary>
     private const int BarringVersion = 100;

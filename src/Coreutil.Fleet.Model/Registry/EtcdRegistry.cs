@@ -4,6 +4,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Watching;
+using Coreutil.Fleet.Releases;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Fleet.Registry;
@@ -166,7 +167,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     public Task NoteFormerMachineAsync(FormerMachine former, CancellationToken cancel) =>
         former.WriteAsync(keys, paths, DepartureTtl, cancel);
 
-    /// <summary>The value decides, because a member of 0.3.0 checks only the value that a worker writes.</summary>
+    /// <summary>The value decides, because the rights of a worker are checked against the value that it writes.</summary>
     public async Task<bool> IsFormerMachineAsync(string name, string machineId, CancellationToken cancel) =>
         await TryReadAsync(paths.FormerMachine(name, machineId), new(IsQuorum: true), cancel) is { } json
         && RegistryJson.ReadDeparture(json)?.MachineId == machineId;
@@ -255,7 +256,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     public async Task BeginSettlingAsync(TimeSpan period, CancellationToken cancel)
     {
-        await keys.SetAsync(paths.Unsettled, MachineState.CurrentRevision.ToString(CultureInfo.InvariantCulture), new(), cancel);
+        await keys.SetAsync(paths.Unsettled, PreviousRelease.Revision.ToString(CultureInfo.InvariantCulture), new(), cancel);
         await keys.SetAsync(paths.Settling, "true", new(Ttl: period), cancel);
     }
 
@@ -285,17 +286,16 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         return await SingleKeys.TryWriteAsync(() => keys.SetAsync(paths.EngineVersion, own, unchanged, cancel)) > 0;
     }
 
-    /// <summary>The key does not count under an older leader, because that one would never remove it.</summary>
+    /// <summary>The key does not count under a leader of fleet 1.0, because that one would never remove it.</summary>
     private async Task<bool> IsUnsettledAsync(CancellationToken cancel)
     {
-        string? mark = await TryReadAsync(paths.Unsettled, new(IsQuorum: true), cancel);
-        if (!int.TryParse(mark, CultureInfo.InvariantCulture, out int revision))
+        if (await TryReadAsync(paths.Unsettled, new(IsQuorum: true), cancel) is null)
         {
             return false;
         }
 
         string? lease = await TryReadAsync(paths.Lease, new(IsQuorum: true), cancel);
-        return lease is null || RegistryJson.ReadLease(lease).Revision >= revision;
+        return lease is null || RegistryJson.ReadLease(lease).IsNative;
     }
 
     private async Task<string?> TryReadAsync(string key, GetOptions options, CancellationToken cancel) =>

@@ -6,7 +6,9 @@ using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Migrations;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Releases;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Registry;
@@ -21,8 +23,6 @@ public static class RegistryJson
     private const string MemoryMember = "x-memory";
     private const string CpusMember = "x-cpus";
     private const string ExceptionsMember = "x-hashes";
-    private const string SourceMember = "x-source";
-    private const string RevisionMember = "x-revision";
     private const string VersionMember = "x-version";
     private const string LeavingMember = "x-leaving";
     private const string CrashLoopMember = "x-crash-loop";
@@ -63,7 +63,7 @@ public static class RegistryJson
         if (machine.IsNative)
         {
             json.WriteString(InstanceMember, machine.Instance);
-            json.WriteNumber(RevisionMember, machine.Revision);
+            json.WriteNumber(PreviousRelease.RevisionMember, PreviousRelease.Revision);
         }
 
         json.WriteIfNotEmpty(VersionMember, machine.CoreutilVersion);
@@ -143,7 +143,6 @@ public static class RegistryJson
         Memory = root.TryGetProperty(MemoryMember, out var memory) ? memory.GetUInt64() : 0,
         Cpus = root.TryGetProperty(CpusMember, out var cpus) ? cpus.GetInt32() : 0,
         IsNative = root.TryGetProperty(InstanceMember, out _),
-        Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : 1,
         LeavesWith = ReadNames(root, LeavingMember),
         SecretKeyId = Text(root, KeyMember),
         HasLostAddress = root.TryGetProperty(AddressLostMember, out _),
@@ -168,7 +167,7 @@ public static class RegistryJson
     /// <summary>True for an entry of the roster whose machine is not removed.</summary>
     public static bool IsAdmitted(string entry) => Read(entry, root => Text(root, "state")) is "Present" or "Leaving";
 
-    /// <summary>An older fleetd reads only <c>Raw</c>. For a unit with settings that it does not know, no machine fits that text.</summary>
+    /// <summary>fleet 1.0 reads only <c>Raw</c>. For a unit with settings that it does not know, no machine fits that text.</summary>
     public static string WriteUnit(StoredUnit unit) => Write(json =>
     {
         if (!unit.NeedsNewerFleetd)
@@ -179,30 +178,11 @@ public static class RegistryJson
 
         var unmet = new UnitOption(XFleetRequirements.Section, "MachineMetadata", XFleetRequirements.NewerFleetd);
         json.WriteString("Raw", new UnitFile(UnitText.Read(unit.Text).Add(unmet)).Serialise());
-        int revision = unit.NeededRevision;
-        if (revision == ApplicationSettings.Revision)
-        {
-            json.WriteString(TextMember, unit.Text);
-            return;
-        }
-
-        json.WriteString(TextMember, RevisionMark.AddTo(new(UnitText.Read(unit.Text))).Serialise());
-        json.WriteNumber(RevisionMember, revision);
-        json.WriteString(SourceMember, unit.Text);
+        json.WriteString(TextMember, unit.Text);
     });
 
-    public static string? ReadUnit(string text) => Read(text, root =>
-    {
-        bool knowsSource = root.TryGetProperty(RevisionMember, out var needed) && needed.GetInt32() <= MachineState.CurrentRevision;
-        return knowsSource ? Text(root, SourceMember) : Text(root, TextMember) ?? Text(root, "Raw");
-    });
-
-    /// <summary>Takes a value that <see cref="ReadUnit"/> has read. Returns 0 if it names no revision.</summary>
-    public static int ReadUnitRevision(string text)
-    {
-        using var document = JsonDocument.Parse(text);
-        return document.RootElement.TryGetProperty(RevisionMember, out var needed) ? needed.GetInt32() : 0;
-    }
+    public static string? ReadUnit(string text) =>
+        Read(text, root => Text(root, StoredMarks.SourceMember) ?? Text(root, TextMember) ?? Text(root, "Raw"));
 
     /// <summary>Writes a job's object. The hash is an array of twenty numbers, as Go encodes a [20]byte.</summary>
     public static string WriteJobObject(string name, JobVersion version) => Write(json =>
@@ -326,7 +306,7 @@ public static class RegistryJson
     {
         json.WriteString("MachineID", machineId);
         json.WriteNumber("Version", version);
-        json.WriteNumber(RevisionMember, MachineState.CurrentRevision);
+        json.WriteNumber(PreviousRelease.RevisionMember, PreviousRelease.Revision);
         switch (layout)
         {
             case RegistryLayout.Native:
@@ -347,7 +327,7 @@ public static class RegistryJson
             root.TryGetProperty("Version", out var version) ? version.GetInt32() : 0,
             ReadLayout(root))
         {
-            Revision = root.TryGetProperty(RevisionMember, out var revision) ? revision.GetInt32() : null,
+            IsNative = root.TryGetProperty(PreviousRelease.RevisionMember, out _),
         })
         ?? new(text, 0, RegistryLayout.Original);
 

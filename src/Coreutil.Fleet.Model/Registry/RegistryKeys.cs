@@ -42,13 +42,13 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists for a while after the registry lost its data, so that machines can publish the units that they run.</summary>
     public string Settling => $"{Root}/x-registry/settling";
 
-    /// <summary>Prolongs <see cref="Settling"/> until a leader removes it. It has the revision of its writer.</summary>
+    /// <summary>Prolongs <see cref="Settling"/> until a leader removes it.</summary>
     public string Unsettled => $"{Root}/x-registry/unsettled";
 
     /// <summary>Exists for a short time after an operator confirmed this registry.</summary>
     public string Adopted => $"{Root}/x-registry/adopted";
 
-    /// <summary>Exists since the first unit that only a fleetd of revision 3 can place.</summary>
+    /// <summary>Exists since the first unit that only a fleetd of coreutil can place.</summary>
     public string NewerUnits => $"{Root}/x-registry/newer-units";
 
     public string Units => $"{Root}/unit";
@@ -56,7 +56,7 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists for some seconds after <c>coreutil setup</c> has tried its rights in an external etcd.</summary>
     public string Trial => $"{Root}/x-registry/trial";
 
-    /// <summary>Names the one command that may take a machine down. A rolling setup of 0.6.0 takes this key too.</summary>
+    /// <summary>Names the one command that may take a machine down.</summary>
     public string Turn => $"{Root}/x-registry/setup-turn";
 
     public string Baselines => $"{Root}/x-baselines";
@@ -143,7 +143,7 @@ public sealed class RegistryKeys(string prefix)
     public string Changes(ulong slot) => $"{AllChanges}/{slot}";
 
     /// <summary>
-    /// The last address and host name of a machine. It is not in the machine's directory, because an earlier release would show a machine
+    /// The last address and host name of a machine. It is not in the machine's directory, because fleet 1.0 would show a machine
     /// with an unknown key there as lost for ever.
     /// </summary>
     public string Host(string machineId) => $"{Root}/x-hosts/{machineId}";
@@ -170,7 +170,7 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>The machine that the unit has left last.</summary>
     public string Departure(string name) => $"{Departures}/{name}";
 
-    /// <summary>It lies beside the departures, because members of 0.3.0 let a worker write there. No unit's name has a comma.</summary>
+    /// <summary>It lies beside the departures, where a worker may write. No unit's name has a comma.</summary>
     public string FormerMachine(string name, string machineId) => $"{Departures}/{name},{machineId}";
 
     public string Move => $"{Root}/x-moves/current";

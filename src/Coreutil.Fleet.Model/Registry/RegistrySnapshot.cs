@@ -202,7 +202,7 @@ public sealed class StoredAssignment(string text)
 /// <summary>A unit's state on one machine, as that machine published it.</summary>
 public sealed record PublishedState(string UnitName, string MachineId, UnitState State, string UnitHash)
 {
-    /// <summary>The <see cref="MachineState.Instance"/> that has published it. Null before 0.4.0, and in upstream's layout.</summary>
+    /// <summary>The <see cref="MachineState.Instance"/> that has published it. Null in upstream's layout.</summary>
     public string? Instance { get; init; }
 
     /// <summary>Null unless <see cref="StaleStates"/> has made the state unknown.</summary>
@@ -243,7 +243,7 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
 
     /// <summary>
     /// What became of the agent's start of a unit that is down. It is null while the unit is not down, while the agent does not want it to
-    /// run, and if the machine's <see cref="MachineState.Revision"/> is 1.
+    /// run, and if the machine runs fleet 1.0.
     /// </summary>
     public StartResult? Start { get; init; }
 

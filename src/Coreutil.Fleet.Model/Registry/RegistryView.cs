@@ -503,7 +503,6 @@ internal sealed class RegistryView
         {
             Name = name,
             Unit = new(hash, text),
-            StoredRevision = before?.Unit.Hash == hash ? before.StoredRevision : RegistryJson.ReadUnitRevision(wrapped.Value),
             Exceptions = exceptions,
             TargetState = target,
             TargetMachine = requirements.IsGlobal ? null : Value("target"),

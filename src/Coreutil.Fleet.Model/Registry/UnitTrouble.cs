@@ -7,7 +7,7 @@ namespace Coreutil.Fleet.Registry;
 /// <summary>Why a unit is not healthy, or what it waits for. docs/reference/openapi.json defines the codes.</summary>
 public enum TroubleCode
 {
-    /// <summary>A code of a later release, or an unknown text of an earlier one.</summary>
+    /// <summary>A code of a later release, or a text without a code.</summary>
     Other,
     CheckPending,
     CheckFailed,
@@ -36,19 +36,6 @@ public static class TroubleJson
     private const string StartMember = "x-start";
     private const string ClaimMember = "x-primary-claim";
 
-    // Before revision 5 a fleetd publishes only a text, which begins with these words.
-    private static readonly (string Start, TroubleCode Code)[] _olderTexts =
-    [
-        ("has not passed its check yet", TroubleCode.CheckPending),
-        ("fails its check", TroubleCode.CheckFailed),
-        ("has no running container", TroubleCode.ContainerMissing),
-        ("has a container that is", TroubleCode.ContainerNotHealthy),
-        ("ignores ", TroubleCode.ScheduleIgnored),
-        ("cannot be announced", TroubleCode.NotAnnounced),
-        ("is about to stop", TroubleCode.Stopping),
-        ("waits for the start of", TroubleCode.WaitsForStart),
-    ];
-
     public static void Write(Utf8JsonWriter json, PublishedState state)
     {
         json.WriteIfPresent(Member, state.Trouble);
@@ -74,12 +61,6 @@ public static class TroubleJson
             return Enum.TryParse(word.ToString(), out TroubleCode code) ? code : TroubleCode.Other;
         }
 
-        if (Read(state) is not { } text)
-        {
-            return null;
-        }
-
-        var matches = _olderTexts.Where(older => text.StartsWith(older.Start, StringComparison.Ordinal));
-        return matches.Select(older => older.Code).FirstOrDefault(TroubleCode.Other);
+        return Read(state) is null ? null : TroubleCode.Other;
     }
 }

@@ -1,8 +1,8 @@
 namespace Coreutil.Fleet.Releases;
 
 /// <summary>
-/// What the programs of the previous release read while they run beside this one, during an upgrade or a downgrade. This release
-/// writes these values and decides nothing by them, so the next release deletes each that it does not read either.
+/// What the programs of the previous release read while they run beside this one, during an upgrade or a downgrade. Each release
+/// deletes here what its predecessor no longer reads.
 /// </summary>
 public static class PreviousRelease
 {
@@ -15,8 +15,15 @@ public static class PreviousRelease
     public const int Revision = 7;
 
     /// <summary>The member of a machine's record and of the engine's lease that has <see cref="Revision"/>.</summary>
+    /// <remarks>Its presence also tells a lease of coreutil from one of fleet 1.0.</remarks>
     public const string RevisionMember = "x-revision";
 
     /// <summary>The second line of a proxy's unit. After a downgrade, the previous release cuts off an ingress without it.</summary>
     public const string ProxyUnitLine = "# Revision 7";
+
+    /// <summary>Without this in the answer of <c>x-availability</c>, its fleetctl refuses <c>--isolated</c>.</summary>
+    public const bool IsolatesPreviews = true;
+
+    /// <summary>Returns the version of a fleetd whose <c>x-availability</c> names none. Empty: it is older than the previous one.</summary>
+    public static string VersionOfFleetd(bool? isolatesPreviews) => isolatesPreviews == true ? Version : "";
 }

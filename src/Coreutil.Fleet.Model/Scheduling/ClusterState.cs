@@ -125,15 +125,9 @@ public sealed record ClusterState(
     public DataRun? FindHold(Job job, string machineId) =>
         DataRuns.IsEmpty ? null : DataRuns.FirstOrDefault(run => run.Holds(job, machineId));
 
-    /// <summary>
-    /// True if the machine's fleetd would ignore a setting of the unit, as after a downgrade. Such a machine must not run the unit, even a
-    /// sticky one that can go nowhere else.
-    /// </summary>
-    public bool IsTooOldFor(Job job, string machineId) =>
-        job.StoredRevision > 0 && Machines.TryGetValue(machineId, out var machine) && machine.Revision < job.StoredRevision;
-
-    /// <summary>True if the unit belongs on the machine, but must not be loaded there now.</summary>
-    public bool KeepsUnloaded(Job job, string machineId) => FindHold(job, machineId) is not null || IsTooOldFor(job, machineId);
+    /// <summary>True if the unit belongs on the machine, but must not be loaded there now. That can happen to a sticky one.</summary>
+    public bool KeepsUnloaded(Job job, string machineId) => FindHold(job, machineId) is not null
+        || (Machines.TryGetValue(machineId, out var machine) && Placement.FindReleaseObstacle(machine) is not null);
 
     /// <summary>Returns null unless a restore or move takes the unit to another machine than this one.</summary>
     public string? WhyTransferred(Job job, string machineId)

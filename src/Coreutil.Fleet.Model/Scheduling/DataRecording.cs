@@ -144,7 +144,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         bool isFound = role == DataRole.Owner && !_before.Overlapping(place).Any() && State.StateOf(job, machineId) is not null;
         var standing = isFound ? DataStanding.Current : view.StandingOn(machineId);
         long stamp = State.Data.Find(place)?.StampOn(machineId) ?? now.ToUnixTimeMilliseconds();
-        bool canLook = State.Machines.GetValueOrDefault(machineId)?.Revision >= Revisions.Release06;
+        bool canLook = State.Machines.GetValueOrDefault(machineId)?.IsNative == true;
         DataUse[] there = [.. uses.Where(other => other.Machine == machineId)];
         use = use with
         {

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
+using Coreutil.Core.Releases;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
@@ -60,7 +62,7 @@ public static class Placement
             return "it is no member of the cluster, and the unit has MembersOnly=true";
         }
 
-        if (FindLack(job.Application, machine) is { } lack)
+        if ((FindReleaseObstacle(machine) ?? FindLack(job.Application, machine)) is { } lack)
         {
             return lack;
         }
@@ -109,6 +111,19 @@ public static class Placement
     // Two units that replace each other stay where they are. As in upstream fleet, only a one-sided Replaces moves a unit.
     public static bool IsReplacedBy(Job job, Job other) => Matches(other.Requirements.Replaces, job) && !Matches(job.Requirements.Replaces, other);
 
+    /// <summary>
+    /// Returns why a running fleetd of coreutil gets no unit at all, or null. A release that may not run beside this one would ignore
+    /// settings without a word, such as a password.
+    /// </summary>
+    public static string? FindReleaseObstacle(MachineState machine)
+    {
+        // Each job asks this of each machine, so the usual case must not parse a version.
+        bool isOtherRelease = machine is { IsNative: true, LeavesWith: null } && machine.CoreutilVersion != ProgramVersion.Current;
+        return isOtherRelease
+            ? ReleaseRule.FindObstacle(ProgramVersion.Current, [new($"Machine({machine.Id})", machine.CoreutilVersion)])
+            : null;
+    }
+
     public static string? FindLackOfEngine(ContainerSection? container, MachineState machine)
     {
         if (container is null || machine.ContainerEngine == ContainerEngine.Podman)
@@ -121,11 +136,6 @@ public static class Placement
             return "it has no container engine: start Docker or install Podman there";
         }
 
-        if (machine.Revision < Revisions.Release05 && container.One("Notify") == "healthy")
-        {
-            return "its fleetd is too old for Notify=healthy on Docker";
-        }
-
         return container.KeyOfPodman is { } key ? $"its container engine is Docker, and this unit's {key}= needs Podman" : null;
     }
 
@@ -136,10 +146,9 @@ public static class Placement
             return null;
         }
 
-        if (machine.Revision < settings.NeededRevision)
+        if (!machine.IsNative)
         {
-            bool knowsOtherForms = machine.Revision >= ApplicationSettings.Revision;
-            return knowsOtherForms ? $"its fleetd is too old for {used}= as this unit has it" : $"its fleetd is too old for {used}=";
+            return $"it runs fleet 1.0, which lacks {used}=";
         }
 
         if (FindLackOfEngine(settings.Container, machine) is { } lack)

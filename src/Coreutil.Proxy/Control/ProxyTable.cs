@@ -65,10 +65,7 @@ public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, str
     [JsonIgnore]
     public string[] Instances => Guard?.Endpoints ?? Endpoints;
 
-    /// <summary>
-    /// Returns the route with a password. Its instances move into the guard, because a proxy of 0.4.0 gets this table during an upgrade
-    /// or a downgrade. That proxy ignores the guard, and so has no instance to serve.
-    /// </summary>
+    /// <summary>Returns the route with a password. Its instances move into the guard, so no code reaches them without it.</summary>
     public ProxyRoute GuardedBy(string users) => this with { Endpoints = [], Guard = new(users, Instances) };
 }
 
@@ -99,8 +96,7 @@ public sealed record ProxyRequest(ProxyTable? Table = null, bool WithMetrics = f
 /// <param name="Milliseconds">The sum of the durations.</param>
 public sealed record RouteTotals(string Route, long Requests, long Errors, long Milliseconds, bool HasInstance)
 {
-    /// <summary>Null from a proxy before 0.6.0.</summary>
-    public VisitTotals[]? Visits { get; init; }
+    public VisitTotals[] Visits { get => field ?? []; init; }
 
     /// <summary>The instances that get requests now.</summary>
     public string[] Endpoints { get => field ?? []; init; }

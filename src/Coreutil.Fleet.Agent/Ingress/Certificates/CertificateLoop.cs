@@ -29,9 +29,6 @@ public sealed class CertificateLoop(
     /// <summary>A corrected deployment soon brings its route back, and must then find the pause.</summary>
     private static readonly TimeSpan _memory = TimeSpan.FromHours(1);
 
-    /// <summary>A certificate may last until the year 9999, to whose end no time can be added.</summary>
-    private static readonly DateTimeOffset _farFuture = DateTimeOffset.MaxValue.AddYears(-1);
-
     private readonly Dictionary<string, (SecretVersion? Version, CertificateRecord Result)> _judged = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Task> _calls = new(StringComparer.Ordinal);
     private readonly AcmeSource? _source = config.AcmeDirectory is { } directory ? new(directory, config.AcmeEmail) : null;
@@ -169,9 +166,7 @@ public sealed class CertificateLoop(
         {
             string pem = await store.ReadAsync(version ?? throw new InvalidDataException(SecretVersion.WhyMissing(secret)), cancel);
             var valid = CertificateRules.Judge(pem, host, $"the secret {secret}", time.GetUtcNow());
-
-            // A keeper of 0.4.0 sees no route with newer settings, and would remove the record unless it has a pause.
-            next = valid with { Secret = $"{version}", RenewAt = null, RetryAt = valid.Expires < _farFuture ? valid.Expires : _farFuture };
+            next = valid with { Secret = $"{version}", RenewAt = null, RetryAt = null };
         }
         catch (InvalidDataException unusable)
         {

@@ -3,6 +3,7 @@ using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Releases;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Proxy;
 using Coreutil.Proxy.Control;
@@ -61,8 +62,7 @@ internal sealed class ProxyProcess
         if (status?.Name == _name)
         {
             await UnloadEndedAsync(cancel);
-            bool isAlone = !await StopUnsafeAsync(cancel);
-            (Error, _startedAt) = (isAlone ? null : IngressState.Starting, null);
+            (Error, _startedAt) = (null, null);
         }
         else
         {
@@ -138,22 +138,6 @@ internal sealed class ProxyProcess
         }
     }
 
-    /// <summary>
-    /// Stops each ingress of 0.4.0, which then has ten seconds for its requests. It can give a visitor the session of another, and would
-    /// take requests on its open connections for an hour. Returns true while there is one.
-    /// </summary>
-    private async Task<bool> StopUnsafeAsync(CancellationToken cancel)
-    {
-        var older = (await ListAsync(cancel)).Where(unit => !unit.Value.Contains(ProxyUnit.RevisionLine, StringComparison.Ordinal));
-        string[] names = _role == IngressRole ? [.. older.Select(unit => unit.Key).Except([_name])] : [];
-        foreach (string name in names)
-        {
-            await _manager.StopAsync(name, cancel);
-        }
-
-        return names.Length > 0;
-    }
-
     private async Task UnloadAsync(string name, CancellationToken cancel)
     {
         await _manager.UnloadAsync(name, cancel);
@@ -169,7 +153,6 @@ internal sealed class ProxyProcess
             var lines = await _manager.ReadJournalAsync(_name, new(Lines: 10), cancel).ToListAsync(cancel);
             string? cause = lines.Select(line => line.Split(ProxyServer.ErrorMark)).LastOrDefault(parts => parts.Length > 1)?[^1];
             Error = cause ?? $"the proxy has ended: see the journal of {_name}";
-            await StopUnsafeAsync(cancel);
         }
 
         if (_startedAt is { } started && _time.GetElapsedTime(started) < _startPause)
@@ -193,7 +176,7 @@ internal sealed class ProxyProcess
         {
             // Without Restart=, because only fleetd can give a new process its table.
             string text = $"""
-                {ProxyUnit.Heading}{ProxyUnit.RevisionLine}{RevisionMark.Current}
+                {ProxyUnit.Heading}{PreviousRelease.ProxyUnitLine}
                 [Unit]
                 Description=A proxy of fleet
                 StartLimitIntervalSec=0

@@ -18,7 +18,7 @@ internal sealed partial class SurgeRule : IAdmissionRule
         var surging = outcome.Changed.Where(job => job.Requirements.AllowsSurge && Outcome.CanRun(job));
         foreach (var job in surging.DistinctBy(job => (job.Service, job.Unit.Hash)))
         {
-            if ((FindCollision(job) ?? FindOldIngress(job, outcome)) is { } reason)
+            if (FindCollision(job) is { } reason)
             {
                 yield return new(job.Name, $"{job.Name} has Surge=true, but {reason}", job.Name) { Weight = Weight.Always };
             }
@@ -91,19 +91,6 @@ internal sealed partial class SurgeRule : IAdmissionRule
             string directory = Specifiers.Expand(line, job.Name, _anyMachine);
             yield return $"RuntimeDirectory={directory}, which each stop deletes: add RuntimeDirectoryPreserve=yes";
         }
-    }
-
-    /// <summary>An older ingress takes the stand-in of a unit without a template for another service, and sends it nothing.</summary>
-    private static string? FindOldIngress(Job job, Outcome outcome)
-    {
-        if (UnitName.IsInstance(job.Name) || !job.Requirements.Service.IsRouted)
-        {
-            return null;
-        }
-
-        var ingresses = outcome.Proposal.Before.Machines.Values.Where(machine => machine.Ingress is not null);
-        var old = ingresses.FirstOrDefault(machine => machine.Revision < XFleetRequirements.RevisionOfSurge);
-        return old is null ? null : $"an ingress is too old for it: upgrade Machine({old.Id})";
     }
 
     [GeneratedRegex(@"(\A|:)[1-9][0-9-]*:[^:]+\z")]

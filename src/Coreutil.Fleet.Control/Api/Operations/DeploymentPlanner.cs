@@ -114,8 +114,7 @@ internal sealed class DeploymentPlanner
             Renamed = Scope.Proposal.Renamed,
         };
 
-        // An older engine would change the files, and leave the desired states as they are.
-        if (Secrets.Length == 0 && OperationRules.HasEngine(Snapshot, Revisions.Release05))
+        if (Secrets.Length == 0)
         {
             TriggeredStates.AddTo(overrides, Scope, _undone?.Plan, Snapshot);
         }

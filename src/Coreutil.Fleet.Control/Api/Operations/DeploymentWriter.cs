@@ -44,7 +44,7 @@ internal sealed class DeploymentWriter(OperationContext context)
     {
         while (await RegistryCall.RunAsync(context.Registry.BeginDeploymentAsync(deployment, files, cancel)) is { } other)
         {
-            // An older fleetd takes no ticket.
+            // A ticket can expire before its deployment is stored.
             if (Conflicts.FindDeployment(deployment.Plan.Reservation, [other]) is { } blocker)
             {
                 throw Busy(blocker);

@@ -174,11 +174,11 @@ public sealed class RegistrySecrets(
 
         await RegistryCall.RunAsync(() => StoreAsync(versions, request.Values, snapshot, cancel));
 
-        // First values share the fate of a deployment of the others, if there is one and its engine knows that.
+        // First values share the fate of a deployment of the others, if there is one.
         var first = FindFirst(versions, snapshot);
         SecretVersion[] later = [.. versions.Except(first)];
         bool canFail = DeployFiles.WithSecrets(later, snapshot).Count > 0;
-        if (first.Length > 0 && !(canFail && Claims.AreKnown(snapshot)))
+        if (first.Length > 0 && !canFail)
         {
             await RegistryCall.RunAsync(() => BeginAsync(first, cancel));
             planner = later.Length == 0 ? null : PlannerOf(request, later, await read(cancel));

@@ -136,13 +136,6 @@ internal static class Renames
     /// <summary>Returns why the cluster cannot carry out the rename now, or null.</summary>
     public static string? WhyNotNow(Rename rename, RegistrySnapshot snapshot)
     {
-        // Any engine may come to lead, and an older one would start the new unit beside the old one.
-        var engines = snapshot.Machines.Values.Where(machine => !machine.IsEngineDisabled);
-        if (engines.FirstOrDefault(machine => machine.Revision < Revisions.Release05) is { } older)
-        {
-            return $"{rename}, but the fleetd of Machine({older.Id}) is too old for a rename: upgrade it first";
-        }
-
         if (rename.Old.TargetMachine is { } home && snapshot.Machines.GetValueOrDefault(home) is not { LeavesWith: null })
         {
             return $"{rename}, but its Machine({home}) does not answer: keep the old name until that is back";

@@ -5,7 +5,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Deployments.Planning;
 
-/// <summary>The old files that undo a deployment. fleetd plans this, and so does fleetctl for a fleetd before revision 6.</summary>
+/// <summary>The old files that undo a deployment.</summary>
 public sealed class RollbackPlan
 {
     /// <param name="selected">The units that go back. Null: all.</param>

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Deployments.Planning;
 
 /// <summary>
 /// Keeps a rollback from starting a command, leaving its application, removing a password, and bringing a file that cannot start.
-/// It sees each request that undoes a deployment, so it also corrects the plans of an older fleetctl.
+/// It sees each request that undoes a deployment, also one whose client has chosen the files.
 /// </summary>
 internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot)
 {

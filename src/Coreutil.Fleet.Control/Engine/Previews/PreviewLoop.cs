@@ -95,12 +95,6 @@ public sealed class PreviewLoop(
             return;
         }
 
-        if (PreviewRules.IsReplaced(preview, snapshot))
-        {
-            await MakePermanentAsync(preview, cancel);
-            return;
-        }
-
         var now = time.GetUtcNow();
         bool hasExpired = preview.IsActive && deadlines.Confirms(preview) && !HasWrongClock();
         if (hasExpired && PreviewRules.IsDue(preview, snapshot, now))
@@ -119,15 +113,6 @@ public sealed class PreviewLoop(
         if (snapshot.OpenDeployments.All(deployment => deployment.Plan.App != preview.App))
         {
             await DeployNewSecretsAsync(preview, snapshot, cancel);
-        }
-    }
-
-    private async Task MakePermanentAsync(Preview preview, CancellationToken cancel)
-    {
-        if (await registry.ChangePreviewAsync(preview, wanted: null, cancel))
-        {
-            string text = $"{preview.App} is no longer a preview, because a release without previews has deployed it";
-            record(new(time.GetUtcNow(), Unit: "", Machine: "", text, By: "expiry"));
         }
     }
 

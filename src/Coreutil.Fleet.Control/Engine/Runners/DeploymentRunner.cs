@@ -22,7 +22,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             pass.Add(cancel => ChangeExtraAsync(leftover, cancel));
         }
 
-        // The API of an older fleetd sees only the last deployment, so it may have begun one that has to wait.
+        // A stored registry may have a deployment that has begun beside one for which it has to wait.
         foreach (var deployment in pass.State.Deployments.Where(one => Conflicts.FindEarlier(one, pass.State) is null))
         {
             Continue(deployment, pass);

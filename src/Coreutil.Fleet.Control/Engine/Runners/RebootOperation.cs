@@ -199,14 +199,7 @@ internal sealed class RebootOperation(Operation operation, RegistrySnapshot snap
             return "it is still drained";
         }
 
-        return Gate.FindMissing(Id, Gate.BaselineOf(Id) ?? GuessBaseline());
-    }
-
-    /// <summary>An engine of 0.6.0 notes only the units of the machine before its order.</summary>
-    private Baseline GuessBaseline()
-    {
-        string[] members = [.. snapshot.MemberMachines.Where(member => member.Value == Id).Select(member => member.Key)];
-        return new(DowntimeCause.Reboot, new() { [Id] = [.. Step.Units] }, members, Ingresses: [Id], Primaries: [.. Step.Units]);
+        return Gate.BaselineOf(Id) is { } baseline ? Gate.FindMissing(Id, baseline) : null;
     }
 
     private Operation Skip(OperationStep[] steps, string reason) => operation with

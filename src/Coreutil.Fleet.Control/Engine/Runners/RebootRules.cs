@@ -94,13 +94,6 @@ internal sealed class RebootRules(
 
     private static string? WhyNever(string machineId, ClusterState state)
     {
-        // An older engine would not continue while the last newer one reboots.
-        var concerned = state.Machines.Values.Where(one => one.Id == machineId || !one.IsEngineDisabled);
-        if (concerned.FirstOrDefault(one => one.Revision < Revisions.Release06) is { } old)
-        {
-            return $"{DataTexts.Label(old.Id, state)} has {Revisions.Describe(old.Revision)}: upgrade it first";
-        }
-
         string name = DataTexts.Label(machineId, state);
         if (!state.HasAgent(machineId))
         {

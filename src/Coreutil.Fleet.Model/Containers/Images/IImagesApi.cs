@@ -6,7 +6,7 @@ public sealed record ImageRequest(string Unit, string Text, byte[]? Login = null
 
 /// <param name="Volumes">The directories that the image declares for its data, if it was pulled.</param>
 /// <param name="Digest">Null if no machine fits the unit, and for an uploaded image.</param>
-/// <param name="Architectures">Those of the machines that fit the unit, unless a tag was pulled. Null from 0.4.0.</param>
+/// <param name="Architectures">Those of the machines that fit the unit, unless a tag was pulled.</param>
 public sealed record ImageAnswer(string[] Volumes, string? Digest = null, string[]? Architectures = null);
 
 /// <summary>Only a fleetd can answer this, and the registry of units cannot.</summary>

@@ -34,7 +34,6 @@ public static class DrainRules
         return job.TargetState == TargetState.Launched && !isReplaced;
     }
 
-    /// <summary>An ingress before revision 6 reports nothing, so no stop waits for it.</summary>
     public static DrainState StateOf(RegistrySnapshot snapshot, string endpoint)
     {
         var reports = snapshot.Machines.Values.Select(machine => machine.Ingress?.Report).OfType<IngressReport>().ToList();
@@ -46,7 +45,7 @@ public static class DrainRules
         return reports.TrueForAll(report => report.Drained.Contains(endpoint)) ? DrainState.Drained : DrainState.Unknown;
     }
 
-    /// <summary>True if no ingress has an older request of a lingering instance. One before revision 7 sends it no new ones.</summary>
+    /// <summary>True if no ingress has an older request of a lingering instance.</summary>
     public static bool IsSettled(RegistrySnapshot snapshot, string endpoint) => snapshot.Machines.Values
         .Select(machine => machine.Ingress?.Report).OfType<IngressReport>()
         .All(report => report.Settled.Contains(endpoint) || report.Drained.Contains(endpoint));

@@ -48,7 +48,7 @@ public sealed record RouteAccess(string? Secret, string[] Endpoints)
             return job.With(file);
         }
 
-        // A leader of 0.4.0 removes files that still run. The successor of a file with a password names one too, or says none.
+        // A stored registry may lack a file that still runs. The successor of a file with a password names one too, or says none.
         return job.Application.Site is { Password: null, IsOpenOnPurpose: false } ? job : null;
     }
 }

@@ -85,7 +85,7 @@ public sealed class RouteTraffic
             bool wasServed = added.HasInstance && Last?.HasInstance != false;
             _windows = _windows.Where(window => wasServed && !window.Value.IsExpired(now)).ToDictionary();
             var groups =
-                from visits in wasServed ? added.Visits ?? [] : []
+                from visits in wasServed ? added.Visits : []
                 from endpoint in (string?[])[visits.Endpoint, null]
                 from onlyPages in visits.ArePages ? [true, false] : (bool[])[false]
                 group visits by (endpoint, onlyPages);

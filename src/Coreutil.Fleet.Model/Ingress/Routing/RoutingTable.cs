@@ -79,12 +79,9 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
         return ranks.MinBy(rank => rank.Key)?.ToArray() ?? [];
     }
 
-    /// <summary>
-    /// Returns all instances that may get clients, whether there are better ones or not. A unit of a later release gets none from this
-    /// one, which cannot know whether an unknown setting says who may have them.
-    /// </summary>
+    /// <summary>Returns all instances that may get clients, whether there are better ones or not.</summary>
     public IEnumerable<(PublishedState State, string Endpoint)> FindCandidates(Job[] units) =>
-        from state in FindEligible(Array.FindAll(units, job => job.StoredRevision <= RevisionMark.Current))
+        from state in FindEligible(units)
         let endpoint = state.IsBusy || state.IsLingering ? state.Withdrawal!.Endpoint : state.Endpoint
         where IsAddress(endpoint)
         select (state, endpoint);

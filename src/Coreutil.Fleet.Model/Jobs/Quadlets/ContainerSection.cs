@@ -15,9 +15,6 @@ public sealed partial class ContainerSection
     /// <summary>The section in the stored service. A service that Quadlet has made has [X-Container], and must stay as it is.</summary>
     public const string Stored = "X-Fleet-Container";
 
-    /// <summary>The lowest revision of a fleetd that knows the section.</summary>
-    public const int Revision = 5;
-
     private readonly string _unit;
     private readonly UnitFile _file;
 

@@ -5,8 +5,5 @@ public static class ProxyUnit
 {
     public const string Heading = "# fleetd runs this unit for Route= or Connect=.\n";
 
-    /// <summary>Begins the second line, from 0.5.0 on.</summary>
-    public const string RevisionLine = "# Revision ";
-
     public static bool Is(string loaded) => loaded.StartsWith(Heading, StringComparison.Ordinal);
 }

@@ -5,12 +5,10 @@ namespace Coreutil.Fleet.Jobs.Routes;
 /// <summary>What an ingress does for all routes of a unit, beyond passing their requests on.</summary>
 public sealed record SiteSettings
 {
-    public const int Revision = 6;
-
     /// <summary>The only value that switches <c>RoutePassword=</c> off.</summary>
     public const string NoPassword = "none";
 
-    /// <summary>Stands for an invalid value, which an older fleetd may have stored. No secret has this name, so the route closes.</summary>
+    /// <summary>Stands for an invalid value, which a stored unit may have. No secret has this name, so the route closes.</summary>
     public const string InvalidPassword = "";
 
     public static SiteSettings None { get; } = new();
@@ -31,7 +29,4 @@ public sealed record SiteSettings
 
     /// <summary>The host of the first route without a wildcard, or null.</summary>
     public string? MainHost { get; init; }
-
-    /// <summary>An ingress with a lower revision does not see the routes.</summary>
-    public int RevisionOfIngress { get; init; }
 }

@@ -8,10 +8,10 @@ public sealed record IngressState(int HttpPort, int HttpsPort, bool HasAcme, str
     /// <summary>The error until the first start has a result.</summary>
     public const string Starting = "starting";
 
-    /// <summary>Null before revision 6.</summary>
+    /// <summary>Null in a record without a report.</summary>
     public IngressReport? Report { get; init; }
 
-    /// <summary>The options of <c>coreutil setup</c> for such an ingress, which a recovery names. Null before revision 7.</summary>
+    /// <summary>The options of <c>coreutil setup</c> for such an ingress, which a recovery names.</summary>
     public string? Options { get; init; }
 
     /// <summary>The machine's addresses on all its networks, at which an ingress that is cut off may still reach this one.</summary>

@@ -15,7 +15,7 @@ public sealed record MachineVitals(
 {
     public static MachineVitals None { get; } = new([], [], []);
 
-    /// <summary>The details of <see cref="FailingRoutes"/>. Empty before 0.6.0.</summary>
+    /// <summary>The details of <see cref="FailingRoutes"/>.</summary>
     public FailingRoute[] FailedVisits { get => field ?? []; init; }
 
     public BlockedConnection[] BlockedConnections { get => field ?? []; init; }

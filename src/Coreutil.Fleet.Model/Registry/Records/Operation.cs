@@ -4,8 +4,7 @@ using System.Text.Json.Serialization;
 namespace Coreutil.Fleet.Registry.Records;
 
 /// <summary>
-/// The record of an operation that the engine carries out from a list of steps. Deployments and drains have records of their own, because
-/// older engines continue them.
+/// The record of an operation that the engine carries out from a list of steps. Deployments and drains have records of their own.
 /// </summary>
 /// <param name="Revision">Counts the writes. It is 0 until an engine has planned the steps.</param>
 public sealed record Operation(

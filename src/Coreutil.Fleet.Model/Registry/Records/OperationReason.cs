@@ -9,7 +9,7 @@ public sealed record OperationReason(string Code, string Text, string? Unit = nu
 {
     public static OperationReason Aborted { get; } = new(ReasonCode.Aborted, "a user aborted it");
 
-    /// <summary>Returns the reason of a record that an engine before revision 5 may have written.</summary>
+    /// <summary>Returns the reason of a stored record, which has no code before 0.4.0.</summary>
     public static OperationReason Of(string? code, string text) => new(code ?? ReasonCode.Unknown, text);
 
     public OperationReason After(TimeSpan timeout) => this with { Text = $"{Text} (after {GoDuration.Format(timeout)})" };

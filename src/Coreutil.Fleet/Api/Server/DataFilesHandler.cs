@@ -90,7 +90,7 @@ internal sealed class DataFilesHandler(
         }
     }
 
-    /// <summary>Returns null if the machine does not answer, or runs an earlier release.</summary>
+    /// <summary>Returns null if the machine does not answer, or runs fleet 1.0.</summary>
     private async Task<T?> ReadAsync<T>(string id, string path, JsonTypeInfo<T> type, CancellationToken cancel) where T : class
     {
         try

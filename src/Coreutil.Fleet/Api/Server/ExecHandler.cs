@@ -59,12 +59,9 @@ internal sealed class ExecHandler(
             return ApiReply.RefuseAsync(http, StatusCodes.Status400BadRequest, needs);
         }
 
-        string feature = action == Forward || UserOf(http) is null ? action : "exec --user";
-        int needed = feature == "exec" ? Revisions.Release04 : Revisions.Release05;
-        if (registry.Snapshot.Machines.GetValueOrDefault(where) is { } old && old.Revision < needed)
+        if (registry.Snapshot.Machines.GetValueOrDefault(where) is { IsNative: false })
         {
-            string reason = $"Machine({where}) has {Revisions.Describe(old.Revision)}, which is too old for {feature}";
-            string refusal = $"{reason}: upgrade it, or use 'fleetctl ssh'";
+            string refusal = $"Machine({where}) {MachineState.UpstreamAdvice}, or use 'fleetctl ssh'";
             return ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, refusal, ErrorCode.TooOld);
         }
 

@@ -87,12 +87,6 @@ internal sealed class LocalUnitHandler(
             return;
         }
 
-        if (http.Request.Query.ContainsKey("until") && registry.Snapshot.Machines.GetValueOrDefault(where)?.Revision < Revisions.Release06)
-        {
-            await ApiReply.RefuseAsync(http, StatusCodes.Status400BadRequest, "the unit's machine is too old for --until: upgrade it");
-            return;
-        }
-
         // Both machines of a forwarded restart record it. Only the first one knows the user, but any client can claim to be a machine.
         if (what == "restart" && registry.Snapshot.Jobs.GetValueOrDefault(name)?.TargetState == TargetState.Launched)
         {

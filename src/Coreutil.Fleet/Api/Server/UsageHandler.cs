@@ -73,7 +73,7 @@ internal sealed class UsageHandler(IRegistry registry, UsageMeter meter, Machine
         string path = withTraffic ? "/fleet/v1/x-usage?traffic=true" : "/fleet/v1/x-usage";
         if (await forwarder.ReadAsync(registry.Snapshot.Machines.GetValueOrDefault(id), path, cancel) is not { } json)
         {
-            return new(id, [], Error: "is older than coreutil 0.4.0");
+            return new(id, [], Error: "does not report its usage");
         }
 
         return JsonSerializer.Deserialize(json, InspectionJson.Default.MachineUsageArray) is [{ } usage] && usage.Id == id

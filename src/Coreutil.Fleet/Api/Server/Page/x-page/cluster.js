@@ -12,7 +12,7 @@ export const unitKey = unit => `${unit.name}/${unit.machine}`;
 export const findMachine = id => machinesById.get(id);
 export const copiesOf = name => cluster.units.filter(unit => unit.name === name);
 
-// The ID tells machines with the same host name apart. A fleetd of an earlier release publishes no name.
+// The ID tells machines with the same host name apart. fleet 1.0 publishes no name.
 export function machineName(id) {
   const { name, ip } = machinesById.get(id) ?? {};
   const shortId = id.slice(0, 8);

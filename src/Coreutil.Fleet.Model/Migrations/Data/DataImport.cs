@@ -3,14 +3,15 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Scheduling;
 
-namespace Coreutil.Fleet.Scheduling;
+namespace Coreutil.Fleet.Migrations.Data;
 
 /// <summary>
 /// Adds the copies that only <see cref="MachineState.DataOf"/> knows, because an engine of 0.4.0 has placed their units. It runs after the
 /// placed units are recorded, so the clocks of the machines decide only about data without a unit, as they did in that release.
 /// </summary>
-internal static class DataImport
+public static class DataImport
 {
     /// <summary>Returns the new marks.</summary>
     /// <param name="marks">By machine: the time of its last entry that was read. A copy that a user has forgotten stays so.</param>
