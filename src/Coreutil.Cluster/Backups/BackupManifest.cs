@@ -12,7 +12,7 @@ internal sealed record BackupManifest(int Format, DateTimeOffset Time, string Ma
     public const string FileName = "backup.json";
     public const int FirstFormat = 1;
 
-    /// <summary>Only a backup with uploads has it, so that release 0.3.0 reads all others.</summary>
+    /// <summary>Only a backup with uploads has it.</summary>
     public const int FormatWithUploads = 2;
 
     /// <summary>Null before release 0.4.0.</summary>

@@ -45,12 +45,8 @@ public sealed class StartGuard(string directory, string program)
         return path is null ? null : $"{path} had files, but is now missing or another, empty directory: see 'fleetctl status'";
     }
 
-    /// <summary>Returns the command that the loaded file of the unit runs first.</summary>
-    public string CommandOf(string unit)
-    {
-        // Loaded units outlast a return to 0.6.0, which succeeds only with this option, and only if the folder exists.
-        return $"+@{LoadedText.Quote(program)} coreutil data-task --thaw {LoadedText.Quote(FolderOf(unit))}";
-    }
+    /// <summary>Returns the command that the loaded file of the unit runs first. Such files outlast an upgrade, so it must stay.</summary>
+    public string CommandOf(string unit) => $"+@{LoadedText.Quote(program)} coreutil data-task --thaw {LoadedText.Quote(FolderOf(unit))}";
 
     public void CreateFolder(string unit) => Directory.CreateDirectory(FolderOf(unit));
 

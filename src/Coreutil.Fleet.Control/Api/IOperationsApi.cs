@@ -64,22 +64,7 @@ public interface IOperationsApi
     /// <summary>Returns what the loss of this machine would take down. Null stands for each machine in turn.</summary>
     Task<MachineLoss[]> ForecastAsync(string? machineId, CancellationToken cancel);
 
-    /// <summary>Begins a drain, or begins a halted one again.</summary>
-    Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel);
-
     Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel);
-
-    /// <summary>
-    /// Proposes the next move of a rebalance. A report without a current move has the move that must wait as its planned one, or has none
-    /// if the machines are balanced.
-    /// </summary>
-    Task<MoveReport> RebalanceAsync(RebalanceRequest request, CancellationToken cancel);
-
-    /// <summary>Proposes a restart. A repeated request returns the stage that it has reached, and proposes a refused one again.</summary>
-    Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel);
-
-    /// <summary>Returns the last restart of the unit on the machine.</summary>
-    Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel);
 
     /// <summary>Turns the failed or unknown run of a job into a success.</summary>
     Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel);

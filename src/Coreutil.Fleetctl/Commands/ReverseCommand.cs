@@ -157,7 +157,7 @@ internal static class ReverseCommand
     private static async Task<bool> IsRunningAsync(IFleetApi api, string name, CancellationToken cancel) =>
         (await api.FindStatesAsync(name, cancel)).Any(state => !state.Activity.IsDown());
 
-    /// <summary>Stops a unit that another one has started. The wait has a limit, because an older fleetd ignores the request.</summary>
+    /// <summary>Stops a unit that another one has started. The wait has a limit, because fleet 1.0 ignores the request.</summary>
     private static async Task<bool> TryStopLoadedAsync(
         IFleetApi api, AppletContext context, string name, WaitPolicy policy, CancellationToken cancel)
     {

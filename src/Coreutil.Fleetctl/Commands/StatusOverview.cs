@@ -98,7 +98,7 @@ internal sealed partial class StatusOverview(AppOption app)
 
     private static string Write(ClusterOverview overview, Terminal? terminal, DateTimeOffset now, bool hasAllUnits)
     {
-        var etcd = overview.Etcd ?? EtcdHealth.Unknown("this fleetd is of an earlier release: ask another one, or use --driver=etcd");
+        var etcd = overview.Etcd ?? EtcdHealth.Unknown("this fleetd has not reported it: ask another one, or use --driver=etcd");
         var members = etcd.Members.Where(member => member.Detail.Length > 0)
             .Select(member => (string[])[member.Id, member.Name, member.Address, member.State, member.Detail]);
         var counts = overview.Counts.Where(count => count.Value > 0 || count.Key is "wanted" or UnitRow.Running or UnitRow.Pending or UnitRow.Restarting);

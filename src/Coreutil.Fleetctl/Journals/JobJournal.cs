@@ -1,5 +1,3 @@
-using Coreutil.Supervisor.Journal;
-
 namespace Coreutil.Fleetctl.Journals;
 
 /// <summary>
@@ -30,22 +28,14 @@ internal sealed class JobJournal
 
     private bool HasEnd => OfManager.Any(text => text.Split(' ')[0] is "Finished" or "Started" or "Failed");
 
-    public void BeginRead()
-    {
-        _toSkip = _linesAtTime;
-        if (Time == DateTimeOffset.UnixEpoch)
-        {
-            _ofManager.Clear();
-        }
-    }
+    public void BeginRead() => _toSkip = _linesAtTime;
 
     /// <summary>Returns true for output that no earlier read has had.</summary>
     public bool Take(JournalEntry entry)
     {
         if (entry.IsOfManager)
         {
-            // unitd of 0.5.0 has only the words.
-            _hasGap |= entry.IsLoss || entry.Text.Contains(UnitJournal.LossNotice, StringComparison.Ordinal);
+            _hasGap |= entry.IsLoss;
             if (!_ofManager.Contains(entry))
             {
                 _ofManager.Add(entry);

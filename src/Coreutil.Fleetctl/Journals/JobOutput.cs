@@ -54,9 +54,8 @@ internal sealed class JobOutput(IFleetApi api, AppletContext context, string uni
         }
         while (failure is null && _journal.Lines > before);
 
-        // The unit manager names the cause if the command has not run. A machine of 0.3.0 records a skipped job as a plain success.
-        bool isSkipped = _journal.Lines == 0 && _journal.OfManager.Any(line => line.Contains("skipped", StringComparison.Ordinal));
-        bool hasRun = run.Note is null && !isSkipped;
+        // The unit manager names the cause if the command has not run.
+        bool hasRun = run.Note is null;
         foreach (string line in hasRun ? [] : _journal.OfManager)
         {
             await context.Error.WriteLineAsync(PlainText.Of(line));

@@ -1,16 +1,14 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Coreutil.Supervisor.Journal;
 
 namespace Coreutil.Fleetctl.Journals;
 
 /// <summary>One entry in the journal of a job.</summary>
-/// <param name="Time">The Unix epoch for a line of text, which a fleetd of 0.3.0 sends in place of JSON.</param>
 /// <param name="IsOfManager">True for a message about the job, false for its output.</param>
 /// <param name="Ending">What followed the text in the output.</param>
-internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManager, string Text, string Ending = "\n")
+internal sealed record JournalEntry(DateTimeOffset Time, bool IsOfManager, string Text, string Ending = "\n")
 {
     /// <summary>The entry stands for lines that the journal has dropped.</summary>
     public bool IsLoss { get; private init; }
@@ -19,15 +17,9 @@ internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManage
     /// <exception cref="IOException">The line is incomplete.</exception>
     public static JournalEntry? Parse(string line)
     {
-        if (line.StartsWith("-- ", StringComparison.Ordinal))
-        {
-            return null;
-        }
-
         if (!line.StartsWith('{'))
         {
-            var head = Head().Match(line);
-            return new(DateTimeOffset.UnixEpoch, head.Groups["program"].Value is "systemd" or "unitd", line[head.Length..]);
+            return null;
         }
 
         try
@@ -73,8 +65,4 @@ internal sealed partial record JournalEntry(DateTimeOffset Time, bool IsOfManage
             ? Encoding.UTF8.GetString([.. items.Select(item => item.GetByte())])
             : string.Join('\n', items.Select(TextOf));
     }
-
-    // The time, the host and the program in front of each message.
-    [GeneratedRegex(@"^\S+ \d\d \d\d:\d\d:\d\d \S+ (?<program>[^\[]+?)(\[\d+\])?: ?")]
-    private static partial Regex Head();
 }

@@ -101,6 +101,11 @@ internal sealed class FleetctlSession
             return ExitCode.Interrupted;
         }
 
+        if (api is IGuardedApi guarded)
+        {
+            guarded.BeforeChange = new ReleaseGuard(guarded).DemandAsync;
+        }
+
         using (api as IDisposable)
         {
             try

@@ -9,6 +9,7 @@ public sealed partial class FleetApiClient : IFilesApi, IImagesApi
 
     public async Task UploadAsync(string sum, Stream content, long length, CancellationToken cancel)
     {
+        await BeforeChange(cancel);
         using var request = FileRequests.Upload(new(_base, $"/fleet/v1/x-files/{sum}"), content, length);
         try
         {

@@ -61,7 +61,7 @@ public sealed partial class FleetApiClient : IInspectionApi
         return (status, message) switch
         {
             (_, null) or (not HttpStatusCode.NotFound, "") => new($"the answer has the HTTP status {(int)status}, and is not fleetd's"),
-            (HttpStatusCode.NotFound, "") => new("this fleetd, or that of the unit's machine, is older than coreutil 0.4.0")
+            (HttpStatusCode.NotFound, "") => new("this fleetd, or that of the unit's machine, is not coreutil's")
             {
                 Advice = "Upgrade it, or use 'fleetctl ssh'.",
             },

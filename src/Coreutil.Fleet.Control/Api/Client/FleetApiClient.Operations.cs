@@ -62,20 +62,8 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public Task<MachineLoss[]> ForecastAsync(string? machineId, CancellationToken cancel) => CallAsync<MachineLoss[]>(
         HttpMethod.Get, machineId is null ? "x-failover" : $"x-failover?machineID={Uri.EscapeDataString(machineId)}", null, cancel);
 
-    public Task<MoveReport> DrainAsync(string machineId, StopLimits limits, CancellationToken cancel) =>
-        CallAsync<MoveReport>(HttpMethod.Put, $"x-drained/{Uri.EscapeDataString(machineId)}", limits, cancel);
-
     public Task<MoveReport> UndrainAsync(string machineId, CancellationToken cancel) =>
         CallAsync<MoveReport>(HttpMethod.Delete, $"x-drained/{Uri.EscapeDataString(machineId)}", null, cancel);
-
-    public Task<MoveReport> RebalanceAsync(RebalanceRequest request, CancellationToken cancel) =>
-        CallAsync<MoveReport>(HttpMethod.Post, "x-moves", request, cancel);
-
-    public Task<Restart> RestartAsync(string unit, RestartRequest request, CancellationToken cancel) =>
-        CallAsync<Restart>(HttpMethod.Post, $"x-restarts/{Uri.EscapeDataString(unit)}", request, cancel);
-
-    public Task<Restart> ReadRestartAsync(string unit, string machineId, CancellationToken cancel) => CallAsync<Restart>(
-        HttpMethod.Get, $"x-restarts/{Uri.EscapeDataString(unit)}?machineID={Uri.EscapeDataString(machineId)}", null, cancel);
 
     public Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel) =>
         CallAsync<RunReport[]>(HttpMethod.Get, unit is null ? "x-runs" : $"x-runs?unitName={Uri.EscapeDataString(unit)}", null, cancel);
@@ -98,7 +86,7 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public async Task<Verdict> JudgeAsync(AdmissionRequest request, CancellationToken cancel)
     {
         using var body = JsonBody(request);
-        using var reply = await SendAsync(HttpMethod.Post, "x-admission", body, cancel);
+        using var reply = await SendAsync(HttpMethod.Post, AdmissionPath, body, cancel);
 
         // The requests of the command are judged again, and they report a failure of the server in the form that scripts know.
         var verdict = reply.StatusCode == HttpStatusCode.OK ? await ReadAnswerAsync<Verdict>(reply, cancel) : null;
@@ -113,7 +101,7 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     private async Task<T> CallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
         where T : class =>
         await TryCallAsync<T>(method, path, request, cancel)
-        ?? throw new FleetApiException("this fleetd does not offer the command: it is not coreutil's, or it is older");
+        ?? throw new FleetApiException("this fleetd does not offer the command: it is fleet 1.0, or an earlier coreutil");
 
     /// <summary>Returns null if this fleetd does not know the path.</summary>
     private async Task<T?> TryCallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Coreutil.Core.Net;
+using Coreutil.Core.Releases;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Containers;
@@ -13,6 +14,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Releases;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -33,8 +35,11 @@ public sealed record FleetApiConnection
 }
 
 /// <summary>The v1 API over a unix socket or TCP.</summary>
-public sealed partial class FleetApiClient : IFleetApi, IDisposable
+public sealed partial class FleetApiClient : IFleetApi, IGuardedApi, IDisposable
 {
+    /// <summary>A POST that is only a question.</summary>
+    private const string AdmissionPath = "x-admission";
+
     private const string UnknownResult =
         "The connection broke, so the result is unknown: see 'fleetctl history --changes' before you repeat it.";
 
@@ -71,6 +76,12 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         _changes = new(handler);
         _http = new HttpClient(handler, disposeHandler: true) { Timeout = Timeout.InfiniteTimeSpan };
     }
+
+    public Func<CancellationToken, Task> BeforeChange { get; set; } = _ => Task.CompletedTask;
+
+    public async Task<RunningRelease[]> ListReleasesAsync(CancellationToken cancel) => await ReadAvailabilityAsync(cancel) is { } answer
+        ? [new("the machine of this fleetd", answer.Version ?? PreviousRelease.VersionOfFleetd(answer.IsolatesPreviews))]
+        : [];
 
     public async Task<ImmutableArray<MachineEntry>> ListMachinesAsync(CancellationToken cancel) =>
         await ListAsync("machines", "machines", ReadMachine, cancel);
@@ -279,6 +290,12 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
     private async Task<HttpResponseMessage> SendAsync(
         HttpMethod method, string path, HttpContent? content, CancellationToken cancel, string? upgrade = null, bool mayRepeat = false)
     {
+        // A channel into a unit changes nothing in the cluster, and must open without a quorum too.
+        if (method != HttpMethod.Get && upgrade is null && path != AdmissionPath)
+        {
+            await BeforeChange(cancel);
+        }
+
         var address = new Uri(_base, $"/fleet/v1/{path}");
         using var request = new HttpRequestMessage(method, address) { Content = content };
         bool isChange = method != HttpMethod.Get && !mayRepeat;
@@ -361,15 +378,10 @@ public sealed partial class FleetApiClient : IFleetApi, IDisposable
         throw new FleetApiException($"googleapi: got HTTP response code {code} with body: {System.Text.Encoding.UTF8.GetString(body)}");
     }
 
-    /// <summary>A fleetd before 0.6.0 has no codes, and says only by a header that a request may succeed later.</summary>
     private static FleetApiException ReadError(HttpResponseMessage reply, JsonElement error, string prefix = "") =>
         new(prefix + FleetJson.Text(error, "message"))
         {
-            Code = FleetJson.Text(error, FleetJson.CodeMember) ?? reply switch
-            {
-                { StatusCode: HttpStatusCode.Conflict, Headers.RetryAfter: not null } => ErrorCode.Busy,
-                _ => ErrorCode.Conflict,
-            },
+            Code = FleetJson.Text(error, FleetJson.CodeMember) ?? ErrorCode.Conflict,
             Blocker = FleetJson.Member(error, FleetJson.BlockerMember)?.Deserialize(OperationsApiJson.Default.Blocker),
             IsUnavailable = reply.StatusCode == HttpStatusCode.ServiceUnavailable,
         };

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Releases;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Admission;
@@ -16,7 +17,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Coreutil.Fleet.Api.Client;
 
 /// <summary>Implements the API directly on the registry (fleetctl --driver=etcd), for clusters whose fleetd cannot be reached.</summary>
-public sealed class RegistryApi : IFleetApi, IDisposable
+public sealed class RegistryApi : IFleetApi, IGuardedApi, IDisposable
 {
     private readonly EtcdHttpClient? _http;
     private readonly IKeysApi _keys;
@@ -43,7 +44,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         _keys = new RegistryHome(_http, _layout, api, TimeProvider.System).Keys(isMember: false);
 
         // The mirror does not run. This class reads the registry itself, and its writes do not wait for the mirror.
-        _registry = new(_keys, _layout, new(_keys, _layout, TimeProvider.System, NullLogger.Instance));
+        _registry = new(Guarded(_keys), _layout, new(_keys, _layout, TimeProvider.System, NullLogger.Instance));
         _etcd = new(new(_http), new(_http, _keys, _layout), TimeProvider.System);
     }
 
@@ -54,9 +55,11 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         EtcdSurvey? etcd = null)
     {
         (_keys, _layout, _time, _read) = (keys, layout, time, read);
-        _registry = new(keys, layout, new(keys, layout, time, NullLogger.Instance));
+        _registry = new(Guarded(keys), layout, new(keys, layout, time, NullLogger.Instance));
         _etcd = etcd ?? new(_ => Task.FromResult(EtcdHealth.Unknown("a simulated store has no members")), time);
     }
+
+    public Func<CancellationToken, Task> BeforeChange { get; set; } = _ => Task.CompletedTask;
 
     public IOperationsApi Operations => Changes;
 
@@ -81,6 +84,12 @@ public sealed class RegistryApi : IFleetApi, IDisposable
     };
 
     public void Dispose() => _http?.Dispose();
+
+    public async Task<RunningRelease[]> ListReleasesAsync(CancellationToken cancel)
+    {
+        var native = (await ReadAsync(cancel)).Machines.Values.Where(machine => machine.IsNative);
+        return [.. native.Select(machine => new RunningRelease($"Machine({machine.Id})", machine.CoreutilVersion))];
+    }
 
     /// <summary>Returns the newest fleet version among the machines. fleetctl compares it with its own version.</summary>
     public async Task<Version?> FindNewestVersionAsync(CancellationToken cancel) =>
@@ -157,6 +166,7 @@ public sealed class RegistryApi : IFleetApi, IDisposable
 
     public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {
+        await BeforeChange(cancel);
         using var machine = await FindMachineAsync(machineId, cancel);
         return machine is not null && await machine.RestartOnAsync(name, machineId, cancel);
     }
@@ -197,6 +207,8 @@ public sealed class RegistryApi : IFleetApi, IDisposable
         job.TargetState.ToWireName(),
         job.TargetMachine,
         UnitText.Read(job.Unit.Text));
+
+    private GuardedKeys Guarded(IKeysApi keys) => new(keys, cancel => BeforeChange(cancel));
 
     private async Task<FleetApiClient?> FindMachineAsync(string machineId, CancellationToken cancel) =>
         (await ReadAsync(cancel)).Machines.GetValueOrDefault(machineId)?.ApiAddress is { } address ? new(new(address)) : null;

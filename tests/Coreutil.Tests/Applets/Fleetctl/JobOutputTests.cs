@@ -43,10 +43,6 @@ public sealed class JobOutputTests
     [Fact]
     public async Task A_missing_start_is_a_loss() => Assert.False(await ReadAsync([Entry(4, "c"), _end]));
 
-    [Fact]
-    public async Task A_gap_that_unitd_reports_is_a_loss() =>
-        Assert.False(await ReadAsync([_start, Entry(4, $"3 {UnitJournal.LossNotice}", JournalLine.Own), Entry(4, "c"), _end]));
-
     [Theory]
     [InlineData("-- No entries --", "lacks the end")]
     [InlineData("{\"MESS", "connection to fleetd broke")]
@@ -54,16 +50,6 @@ public sealed class JobOutputTests
     {
         Assert.True(await ReadAsync([line]));
         Assert.Contains(reason, _screen.Error, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task The_text_of_an_earlier_fleetd_is_printed_once()
-    {
-        const string Head = "Jan 02 03:04:05 n1";
-        string[] first = [$"{Head} systemd[1]: Starting a...", $"{Head} sh[2]: a"];
-
-        Assert.True(await ReadAsync(first, [.. first, $"{Head} sh[2]: b", $"{Head} systemd[1]: Finished a."]));
-        Assert.Equal(("a\nb\n", ""), (_screen.Output, _screen.Error));
     }
 
     [Fact]
@@ -90,9 +76,9 @@ public sealed class JobOutputTests
     }
 
     [Fact]
-    public async Task A_job_that_an_older_machine_has_skipped_shows_the_reason()
+    public async Task A_skipped_job_shows_the_reason()
     {
-        await ReadAsync([Entry(1, "a.service was skipped", JournalLine.Own)]);
+        await ReadAsync([Entry(1, "a.service was skipped", JournalLine.Own)], note: "its condition has failed");
 
         Assert.Equal("a.service was skipped\n", _screen.Error);
     }
@@ -115,7 +101,7 @@ public sealed class JobOutputTests
     }
 
     [Fact]
-    public async Task A_loss_is_known_without_its_words()
+    public async Task A_gap_that_unitd_reports_is_a_loss()
     {
         string notice = new JournalLine(DateTimeOffset.FromUnixTimeSeconds(4), "boot", 4, 0, JournalLine.Own, "gone").FormatJson("n1", "a");
 
@@ -125,11 +111,11 @@ public sealed class JobOutputTests
     private static string Entry(int second, string text, string program = "sh") =>
         new JournalLine(DateTimeOffset.FromUnixTimeSeconds(second), "boot", 6, 1, program, text).FormatJson("n1", "a.service");
 
-    private Task<bool> ReadAsync(string[] first, string[]? later = null)
+    private Task<bool> ReadAsync(string[] first, string[]? later = null, string? note = null)
     {
         int reads = 0;
         _api.OpenJournal = (_, _) => (reads++ == 0 ? first : later ?? first).ToAsyncEnumerable();
         var output = new JobOutput(_api, _screen.Context with { Time = new EagerTime() }, "a.service", "m1");
-        return output.FinishAsync(new UnitRun("m1", default, RunResult.Succeeded), TestContext.Current.CancellationToken);
+        return output.FinishAsync(new UnitRun("m1", default, RunResult.Succeeded) { Note = note }, TestContext.Current.CancellationToken);
     }
 }

@@ -18,7 +18,7 @@ namespace Coreutil.Tests.Applets.Fleetctl;
 // The commands exec and forward of fleetctl(1). Each test plays fleetd's end of the channel.
 public sealed class UnitChannelTests : IDisposable
 {
-    private readonly FakeFleetApi _api = new() { Availability = new([], HasRestarts: true) { Revision = Revisions.Release05 } };
+    private readonly FakeFleetApi _api = new();
     private readonly Screen _screen = new();
     private readonly TcpListener _fleetd = new(IPAddress.Loopback, 0);
     private string? _target;
@@ -82,17 +82,12 @@ public sealed class UnitChannelTests : IDisposable
         _screen.Error.Says("the result of the command is unknown");
     }
 
-    [Theory]
-    [InlineData("exec --user www web ls", "too old for exec --user")]
-    [InlineData("forward web", "too old for forward")]
-    [InlineData("exec --machine typo web ls", "typo")]
-    public async Task No_channel_is_opened_that_would_ignore_a_part_of_the_command(string line, string reason)
+    [Fact]
+    public async Task No_channel_is_opened_to_an_unknown_machine()
     {
-        _api.Availability = new([], HasRestarts: true) { HasOperations = true };
+        Assert.Equal(1, await TypeAsync("exec --machine typo web ls"));
 
-        Assert.Equal(1, await TypeAsync(line));
-
-        _screen.Error.Says(reason);
+        _screen.Error.Says("typo");
         Assert.Null(_target);
     }
 

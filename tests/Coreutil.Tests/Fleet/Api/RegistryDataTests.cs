@@ -38,11 +38,11 @@ public sealed class RegistryDataTests
         await FailsAsync(_api.BeginDataRunAsync(new(id, kind, "db.service") { Snapshot = snapshot, Source = source }, Cancel), reason);
 
     [Fact]
-    public async Task No_run_begins_without_an_engine_that_knows_runs()
+    public async Task No_run_begins_without_an_engine()
     {
-        _fleet.ChangeMachines("m1 m2 m3", machine => machine with { Revision = 5 });
+        _fleet.ChangeMachines("m1 m2 m3", machine => machine with { IsEngineDisabled = true });
 
-        await FailsAsync(_api.BeginDataRunAsync(_move with { Kind = DataRunKind.Backup }, Cancel), "too old");
+        await FailsAsync(_api.BeginDataRunAsync(_move with { Kind = DataRunKind.Backup }, Cancel), "engine");
     }
 
     [Fact]

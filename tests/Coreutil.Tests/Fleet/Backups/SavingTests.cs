@@ -32,6 +32,17 @@ public sealed class SavingTests : IDisposable
     }
 
     [Fact]
+    public async Task Other_files_do_not_displace_the_snapshots_that_name_no_cluster()
+    {
+        _store.Lists(Snapshot(1));
+
+        var result = await _store.WorkAsync(_store.OrderOf(_live with { Owner = new(["a"]) }));
+
+        Assert.Matches("has snapshots of other files", result.Error);
+        Assert.DoesNotMatch("backup ", _store.Calls);
+    }
+
+    [Fact]
     public async Task A_writer_that_does_not_freeze_in_time_is_thawed_without_a_snapshot()
     {
         string group = NewGroup("cgroup.freeze", "0");

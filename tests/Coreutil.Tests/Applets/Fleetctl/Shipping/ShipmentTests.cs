@@ -243,13 +243,13 @@ public sealed class ShipmentTests : IDisposable
     }
 
     [Fact]
-    public void Only_fleetctl_takes_a_local_path_and_no_older_machine_takes_an_upload()
+    public void Only_fleetctl_takes_a_local_path_and_no_upstream_machine_takes_an_upload()
     {
         Write("app/web");
 
         Assert.Empty(XFleetWarnings.Find("a.service", UnitWith("./app dir=%p").Serialise()));
         Assert.Contains("only fleetctl", UnitText.FromOptions("a.service", UnitWith("./app").Options).Refusal, StringComparison.Ordinal);
-        Assert.Equal(5, ApplicationSettings.Read("a.service", UnitWith(Pack("./app"))).Settings.NeededRevision);
+        Assert.True(new StoredUnit("", UnitWith(Pack("./app")).Serialise()).NeedsNewerFleetd);
     }
 
     [Theory]

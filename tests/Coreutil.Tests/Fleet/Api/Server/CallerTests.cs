@@ -110,8 +110,8 @@ public sealed class CallerTests : IAsyncLifetime
         using var plain = new HttpClient { DefaultRequestHeaders = { { "X-Forwarded-For", "192.0.2.1" }, { "From", "ann@n1" } } };
         using var patch = JsonContent.Create(new[] { new { op = "add", path = "/m1/metadata/zone", value = "a\nb", by = "ann@n1" } });
 
-        await certified.DrainAsync(FakeMachine.Id, StopLimits.Default, Cancel);
-        await Assert.ThrowsAsync<FleetApiException>(() => certified.DrainAsync("m7", StopLimits.Default, Cancel));
+        await certified.BeginAsync(new(OperationKind.Drain) { Machines = [FakeMachine.Id] }, Cancel);
+        await Assert.ThrowsAsync<FleetApiException>(() => certified.BeginAsync(new(OperationKind.Drain) { Machines = ["m7"] }, Cancel));
         (await plain.PatchAsync(new Uri(_plain, "/fleet/v1/machines"), patch, Cancel)).EnsureSuccessStatusCode().Dispose();
 
         Assert.Equal(

@@ -100,7 +100,7 @@ public sealed partial class FleetApiTests
     }
 
     [Theory]
-    [InlineData(404, """{"error":{"message":""}}""", "older than coreutil 0.4.0")]
+    [InlineData(404, """{"error":{"message":""}}""", "is not coreutil's")]
     [InlineData(409, """{"error":{"message":"m2 refuses"}}""", "m2 refuses")]
     [InlineData(503, "<html>", "HTTP status 503, and is not fleetd's")]
     public async Task The_port_of_another_machine_gets_the_refusal_of_that_machine(int status, string body, string reason)
@@ -116,7 +116,7 @@ public sealed partial class FleetApiTests
     [Theory]
     [InlineData(200, """[{"id":"m2","units":[null]}]""", null)]
     [InlineData(200, """[{"id":"m3","units":[]}]""", "publishes an address at which another machine answers")]
-    [InlineData(404, "", "is older than coreutil 0.4.0")]
+    [InlineData(404, "", "is not coreutil's")]
     [InlineData(500, "", "answers with the HTTP status 500")]
     public async Task Only_the_figures_of_the_asked_machine_count(int status, string body, string? error)
     {

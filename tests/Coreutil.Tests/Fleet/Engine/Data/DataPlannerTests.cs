@@ -63,16 +63,6 @@ public sealed class DataPlannerTests
         Assert.Matches(refusal, Plan(_move).Refusal ?? "");
     }
 
-    [Theory]
-    [InlineData(false, "m1 can become the engine")]
-    [InlineData(true, "^$")]
-    public void An_older_machine_prevents_a_move_only_if_it_could_lead(bool isEngineDisabled, string refusal)
-    {
-        _fleet.ChangeMachines("m1", machine => machine with { Revision = 5, IsEngineDisabled = isEngineDisabled });
-
-        Assert.Matches(refusal, Plan(_move).Refusal ?? "");
-    }
-
     [Fact]
     public void A_silent_machine_is_no_target()
     {
