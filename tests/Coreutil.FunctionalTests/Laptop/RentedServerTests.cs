@@ -49,7 +49,7 @@ public sealed class RentedServerTests
         await second.ShellAsync("grep -z FLEET_FENCE=true /proc/$(systemctl show -P MainPID fleet)/environ");
 
         Assert.Contains("web2\n", await site.TypeAsync("yes yes | fleetctl --tunnel web1 ssh web2 hostname"), StringComparison.Ordinal);
-        await CheckFallbackAsync(site);
+        await CheckUpstreamLoginAsync(site);
         await CheckUpdatesAsync(site, first);
     }
 
@@ -169,8 +169,8 @@ public sealed class RentedServerTests
     private static void SkipUnlessLongRun() =>
         Assert.SkipUnless(TestSetting.Of("COREUTIL_SOAK", 0) == 1, "./build.sh soak --target rented runs this test");
 
-    /// <summary>A script for 0.6.0 has logged in as core on port 22, although the configuration names another user.</summary>
-    private static async Task CheckFallbackAsync(RentedSite site)
+    /// <summary>fleetctl logs in as core on port 22, as upstream does, unless the configuration names another user.</summary>
+    private static async Task CheckUpstreamLoginAsync(RentedSite site)
     {
         await site.Servers[0].ShellAsync("""
             set -e
@@ -184,7 +184,8 @@ public sealed class RentedServerTests
             """);
 
         // The configuration names the local user, who is in no group there.
-        Assert.Matches("(?s)ann may not use .*trying core@old:22.*10.0.0.2", await site.TypeAsync("fleetctl --tunnel old list-machines"));
+        Assert.Matches("ann may not use ", await site.TypeAsync("fleetctl --tunnel old list-machines", exitCode: 1));
+        Assert.Matches("10.0.0.2", await site.TypeAsync("fleetctl --ssh-username core --tunnel old list-machines"));
         Assert.DoesNotContain("WARNING", await site.TypeAsync("fleetctl --tunnel 10.0.0.1 list-machines"), StringComparison.Ordinal);
     }
 

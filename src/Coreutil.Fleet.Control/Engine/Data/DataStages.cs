@@ -95,7 +95,7 @@ internal sealed class DataStages(DataRun run, ClusterState state)
             return $"{changed.Unit} or the place of its data has changed meanwhile";
         }
 
-        // Only an older fleetd begins a deployment that has the same units.
+        // The gate lets no deployment with the same units begin, but a stored registry may have one.
         return Conflicts.FindDeployment(Claims.OfDataRun(run, state), state.Deployments)?.ToString();
     }
 

@@ -48,12 +48,12 @@ public sealed class StatusOverviewTests
     }
 
     [Fact]
-    public async Task The_health_of_etcd_is_unknown_with_a_fleetd_of_an_earlier_release()
+    public async Task The_health_of_etcd_is_unknown_if_the_answer_lacks_it()
     {
         var api = new FakeFleetApi { Overview = new([], [], []) };
 
         Assert.Equal(0, await StatusOverview.PrintAsync(api, _screen.Context, isJson: false, TestContext.Current.CancellationToken));
-        Assert.Contains("\netcd: health unknown: this fleetd is of an earlier release", _screen.Output, StringComparison.Ordinal);
+        Assert.Contains("\netcd: health unknown: this fleetd has not reported it", _screen.Output, StringComparison.Ordinal);
     }
 
     [Fact]
