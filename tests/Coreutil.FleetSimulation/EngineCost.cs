@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
@@ -60,7 +61,8 @@ internal sealed class EngineCost(Store store, int machines, int units, Action<st
     }
 
     private Task<ulong?> RegisterAsync(int machine, CancellationToken cancel) =>
-        store.Registry.RegisterMachineAsync(new() { Id = Store.IdOf(machine), IsNative = true }, TimeSpan.FromDays(1), cancel);
+        store.Registry.RegisterMachineAsync(
+            new() { Id = Store.IdOf(machine), IsNative = true, CoreutilVersion = ProgramVersion.Current }, TimeSpan.FromDays(1), cancel);
 
     private async Task MeasurePlacementsAsync(CancellationToken cancel)
     {

@@ -115,7 +115,7 @@ public sealed partial class RegistryData
         }
 
         ThrowIfRefused(OperationRules.WhyNotNative(snapshot), ErrorCode.TooOld);
-        ThrowIfRefused(OperationRules.HasEngine(snapshot) ? null : OperationRules.TooOld, ErrorCode.TooOld);
+        ThrowIfRefused(OperationRules.HasEngine(snapshot) ? null : OperationRules.NoEngine, ErrorCode.TooOld);
         var state = ClusterState.Of(snapshot);
         var (run, refusal) = new DataPlanner(state, time.GetUtcNow()).Plan(request);
         var needs = run is null ? Claims.OfDataRun(request, [request.Unit], destination: null, state) : Claims.OfDataRun(run, state);

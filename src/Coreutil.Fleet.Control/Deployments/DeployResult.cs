@@ -8,9 +8,6 @@ namespace Coreutil.Fleet.Deployments;
 /// <summary>Compares the cluster with the files of a deployment, because units without a step can keep it from its goal too.</summary>
 public static class DeployResult
 {
-    public static OperationReason Missed(string unit) => new(
-        ReasonCode.Incomplete, $"{unit} was created, changed or destroyed meanwhile, and does not have the new file: deploy again", unit);
-
     /// <summary>Returns a reason if a unit lacks its file after all steps.</summary>
     internal static OperationReason? FindMissed(DeployPlan plan, ClusterState state)
     {
@@ -96,6 +93,9 @@ public static class DeployResult
 
         return null;
     }
+
+    private static OperationReason Missed(string unit) => new(
+        ReasonCode.Incomplete, $"{unit} was created, changed or destroyed meanwhile, and does not have the new file: deploy again", unit);
 
     private static string WithoutPins(StoredUnit file) => SecretPins.Remove(new(UnitText.Read(file.Text))).Serialise();
 }

@@ -11,8 +11,8 @@ public static class EtcdAlarms
     private static readonly (string Name, string[] Words)[] _alarms =
     [
         (DiskFull, ["no space left"]),
-        (HealthReport.StoreFull, ["the store is full", "NOSPACE"]),
-        (HealthReport.DataDiffers, ["hold different data", "differs from that of the other members", "CORRUPT"]),
+        (HealthReport.StoreFull, ["NOSPACE"]),
+        (HealthReport.DataDiffers, ["CORRUPT"]),
     ];
 
     public static IEnumerable<string> Names => _alarms.Select(alarm => alarm.Name);

@@ -19,8 +19,6 @@ public sealed record FetchItem(Uri Url, string Sha256)
     private const string Form = "an http or https URL without a user or password, followed by a space, sha256: and 64 hexadecimal digits";
     private const string SumPrefix = "sha256:";
     private const string UploadScheme = "cluster";
-    private const int WordsBeforeOptions = 2;
-
     public static ImmutableArray<string> Formats { get; } =
     [
         PackedFormat.Tar.Ending,

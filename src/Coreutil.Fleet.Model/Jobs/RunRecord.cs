@@ -95,8 +95,8 @@ public sealed record UnitRun(
     private const string MarkedAsDone = "marked as done by a user";
 
     /// <summary>
-    /// True if a condition has skipped the start. The result is then <see cref="RunResult.Succeeded"/>XXX
-    /// value, and because a deployment goes on after such a job.
+    /// True if a condition has skipped the start. The result is then <see cref="RunResult.Succeeded"/>, because a deployment goes
+    /// on after such a job.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSkipped { get; init; }

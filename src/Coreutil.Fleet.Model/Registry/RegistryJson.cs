@@ -64,9 +64,9 @@ public static class RegistryJson
         {
             json.WriteString(InstanceMember, machine.Instance);
             json.WriteNumber(PreviousRelease.RevisionMember, PreviousRelease.Revision);
+            json.WriteIfNotEmpty(VersionMember, machine.CoreutilVersion);
         }
 
-        json.WriteIfNotEmpty(VersionMember, machine.CoreutilVersion);
         json.WriteIfNotEmpty(HostNameMember, machine.HostName);
         json.WriteIfTrue(AddressLostMember, machine.HasLostAddress);
         json.WriteIfTrue(UnreportedMember, machine.HasUnreportedUnits);

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Coreutil.Core.CommandLine;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
@@ -181,7 +182,7 @@ public sealed partial class OverviewTests : IAsyncLifetime
         {
             await SetAsync($"machines/{Id(number)}/object", $$"""
                 {"PublicIP":"10.0.{{number / 250}}.{{(number % 250) + 1}}","Metadata":{"rack":"r{{number / 40}}"},
-                 "x-instance":"1","x-hostname":"node{{number}}"}
+                 "x-instance":"1","x-version":"{{ProgramVersion.Current}}","x-hostname":"node{{number}}"}
                 """);
             await PublishAsync(number, "active", "running");
         });

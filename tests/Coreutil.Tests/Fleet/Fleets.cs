@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
@@ -13,6 +14,7 @@ internal static class Fleets
     public static MachineState Machine(string id, params string[] metadata) => new()
     {
         Id = id,
+        CoreutilVersion = ProgramVersion.Current,
         Metadata = metadata.Select(pair => pair.Split('=')).ToImmutableSortedDictionary(pair => pair[0], pair => pair[1], StringComparer.Ordinal),
     };
 

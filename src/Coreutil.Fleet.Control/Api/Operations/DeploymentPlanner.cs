@@ -65,7 +65,7 @@ internal sealed class DeploymentPlanner
     {
         string[]? warnings = UnitAdmission.Enforce(Secrets.Length == 0 ? verdict : verdict.And(AdmissionRules.Judge(Scope.Proposal)));
         bool needsOperations = Secrets.Length > 1 || _request.App is not null || Scope.Removals.Length > 0;
-        ThrowIfRefused(needsOperations && !OperationRules.HasOperations(Snapshot) ? OperationRules.TooOld : null, ErrorCode.TooOld);
+        ThrowIfRefused(needsOperations && !OperationRules.HasOperations(Snapshot) ? OperationRules.NoEngine : null, ErrorCode.TooOld);
         var overrides = FindOverrides();
         KeptRuns = _undone is null ? [.. AdoptedRuns.Find(Scope, Snapshot)] : [];
         overrides.Remarks.AddRange(KeptRuns.Select(AdoptedRuns.Describe));

@@ -24,7 +24,7 @@ internal sealed class OperationRequests(OperationContext context)
         ThrowIfRefused(WhyMalformed(request) ?? OperationRules.WhyBadLimits(request.Limits), ErrorCode.Invalid);
         var snapshot = await context.ReadNativeAsync(cancel);
         bool needsEngine = request.Kind != OperationKind.Drain || request.Limits.IsSurge;
-        ThrowIfRefused(needsEngine && !OperationRules.HasOperations(snapshot) ? OperationRules.TooOld : null, ErrorCode.TooOld);
+        ThrowIfRefused(needsEngine && !OperationRules.HasOperations(snapshot) ? OperationRules.NoEngine : null, ErrorCode.TooOld);
         if (request.Kind == OperationKind.Drain)
         {
             return (await new DrainRequests(context).BeginAsync(request, snapshot, cancel), []);

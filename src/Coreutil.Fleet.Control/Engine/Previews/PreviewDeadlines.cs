@@ -139,7 +139,7 @@ public sealed class PreviewDeadlines(IRegistry registry, IKeysApi keys, Registry
             return new(id, renewals, hasDeadline ? deadline : null);
         }
 
-        /// <summary>Release 0.6.0 writes no renewals, so a record is older only if it would also end the preview earlier.</summary>
+        /// <summary>A record counts as older only if it would also end the preview earlier.</summary>
         public bool Supersedes(Preview record) =>
             record.IsActive && record.Renewals < Renewals && record.Deadline < (Deadline ?? DateTimeOffset.MaxValue);
 

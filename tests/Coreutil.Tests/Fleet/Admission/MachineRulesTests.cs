@@ -18,7 +18,7 @@ public sealed class MachineRulesTests
     [InlineData(ProposalKind.Deployment, "m2", Ruling.Accepted)]
     public void Only_a_start_may_wait_for_the_upgrade_of_the_machines_that_it_selects(ProposalKind kind, string name, Ruling expected)
     {
-        _cluster.ChangeMachines("m1", machine => machine with { Revision = Revisions.Release03 });
+        _cluster.ChangeMachines("m1", machine => machine with { IsNative = false });
 
         Assert.Equal(expected, _cluster.Judge(kind, Unit("web", Text("v", $"Port=auto\nMachineMetadata=name={name}"))).About("too old"));
     }
@@ -125,26 +125,12 @@ public sealed class MachineRulesTests
     [InlineData("MachineID=m1", false, Ruling.Refused)]
     [InlineData("", false, Ruling.Accepted)]
     [InlineData("", true, Ruling.Refused)]
-    public void Newer_machines_help_only_if_they_may_run_the_unit_and_lead(string demands, bool isDisabled, Ruling expected)
+    public void Machines_of_coreutil_help_only_if_they_may_run_the_unit_and_lead(string demands, bool isDisabled, Ruling expected)
     {
-        _cluster.ChangeMachines("m1", machine => machine with { Revision = Revisions.Release03 });
+        _cluster.ChangeMachines("m1", machine => machine with { IsNative = false });
         _cluster.ChangeMachines("m2 m3", machine => machine with { IsEngineDisabled = isDisabled });
 
         Assert.Equal(expected, Deploy(Unit("web", Text("v", $"Port=auto\n{demands}"))).About("too old"));
-    }
-
-    [Theory]
-    [InlineData("web", "RouteRedirect=b.test", "m1 m2", Ruling.Refused)]
-    [InlineData("web", "RouteRedirect=b.test", "m1", Ruling.Accepted)]
-    [InlineData("web", "Surge=true", "m1 m2", Ruling.Refused)]
-    [InlineData("web", "Surge=true", "m1", Ruling.Accepted)]
-    [InlineData("web@1", "Surge=true", "m1 m2", Ruling.Accepted)]
-    public void The_oldest_ingress_decides_about_a_route(string unit, string line, string ingresses, Ruling expected)
-    {
-        _cluster.ChangeMachines("m2", machine => machine with { Revision = Revisions.Release04 });
-        _cluster.ChangeMachines(ingresses, machine => machine with { Ingress = new(80, 443, HasAcme: false) });
-
-        Assert.Equal(expected, Deploy(Unit(unit, Text("v", $"Port=auto\nRoute=http://a.test\n{line}"))).About("an ingress is too old"));
     }
 
     [Theory]

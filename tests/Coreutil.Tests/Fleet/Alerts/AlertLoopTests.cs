@@ -329,13 +329,13 @@ public sealed partial class AlertLoopTests : IDisposable
     }
 
     [Fact]
-    public void An_older_machine_that_may_lead_prevents_the_enabling()
+    public void A_machine_of_fleet_1_0_that_may_lead_prevents_the_enabling()
     {
-        var older = Fleets.Machine("old") with { IsNative = true, Revision = 5 };
+        var older = Fleets.Machine("old");
         _fleet.Do(cancel => _fleet.User.RegisterMachineAsync(older, TimeSpan.FromDays(1), cancel));
         _fleet.Pass(2);
 
-        Assert.EndsWith("coreutil 0.4.0: upgrade it", Assert.Throws<InvalidDataException>(Enable).Message, StringComparison.Ordinal);
+        Assert.EndsWith("runs fleet 1.0: install coreutil there", Assert.Throws<InvalidDataException>(Enable).Message, StringComparison.Ordinal);
     }
 
     [Fact]

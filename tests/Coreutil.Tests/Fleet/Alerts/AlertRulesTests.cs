@@ -54,7 +54,7 @@ public sealed partial class AlertRulesTests
     }
 
     [Fact]
-    public void A_route_is_down_if_it_is_closed_or_its_only_ingress_is_too_old()
+    public void A_route_is_down_if_it_is_closed()
     {
         Put(Fleets.Job("web.service", "m1", demands: ["Port=80", "Route=http://a.test", "RoutePassword=team"]), _running, "10.0.0.1:80");
         Assert.Equal("FleetUnitHasWarning web.service", Find());
@@ -67,9 +67,6 @@ public sealed partial class AlertRulesTests
         Put(_machine with { Ingress = _machine.Ingress! with { Report = report } });
         Assert.Equal("RouteIsDown a.test", Find());
         Assert.EndsWith("no users", _known[0].Cause, StringComparison.Ordinal);
-
-        Put(_machine with { Revision = Revisions.Release04 });
-        Assert.Equal("RouteIsDown a.test", Find());
     }
 
     [Theory]

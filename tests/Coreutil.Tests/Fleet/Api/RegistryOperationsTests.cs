@@ -37,12 +37,12 @@ public sealed class RegistryOperationsTests
     [Theory]
     [InlineData(OperationKind.Rebalance, false)]
     [InlineData(OperationKind.Drain, true)]
-    public Task An_operation_that_no_engine_knows_is_refused(OperationKind kind, bool isSurge)
+    public Task An_operation_without_an_engine_is_refused(OperationKind kind, bool isSurge)
     {
-        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { Revision = Revisions.Release03 });
+        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { IsEngineDisabled = true });
         var request = new OperationRequest(kind) { Id = "my-1", Machines = ["m1"], Limits = StopLimits.Default with { IsSurge = isSurge } };
 
-        return AssertRefusedAsync("too old", _cluster.Operations.BeginAsync(request, Cancel));
+        return AssertRefusedAsync("may be the engine", _cluster.Operations.BeginAsync(request, Cancel));
     }
 
     [Theory]

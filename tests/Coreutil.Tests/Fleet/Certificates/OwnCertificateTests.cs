@@ -30,7 +30,7 @@ public sealed class OwnCertificateTests : IAsyncLifetime
         foreach (var end in (DateTimeOffset[])[_bench.Now.AddDays(30), _bench.Now.AddDays(60)])
         {
             string version = await SetAsync(PemOf(Host, end));
-            Assert.Equal(new() { Secret = version, Begins = end.AddYears(-1), Expires = end, RetryAt = end }, _bench.Record);
+            Assert.Equal(new() { Secret = version, Begins = end.AddYears(-1), Expires = end }, _bench.Record);
         }
 
         Assert.Empty(_bench.Ca.Requests);
@@ -84,11 +84,11 @@ public sealed class OwnCertificateTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_certificate_without_an_end_leaves_room_for_the_pause_of_0_4_0()
+    public async Task A_certificate_without_an_end_is_accepted()
     {
         string version = await SetAsync(PemOf(Host, DateTimeOffset.MaxValue.AddDays(-1)));
 
-        Assert.Equal((version, 9998), (_bench.Record.Secret, _bench.Record.RetryAt?.Year));
+        Assert.Equal((version, 9999), (_bench.Record.Secret, _bench.Record.Expires?.Year));
     }
 
     [Fact]

@@ -69,11 +69,11 @@ public sealed class DeployPlanningTests
     }
 
     [Fact]
-    public async Task An_application_needs_an_engine_that_knows_applications()
+    public async Task An_application_needs_an_engine()
     {
-        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { Revision = Revisions.Release03 });
+        _cluster.ChangeMachines("m1 m2 m3", machine => machine with { IsEngineDisabled = true });
 
-        (await _cluster.RefusalOfAsync(Whole(("a-web", Text("v"))))).Says("too old");
+        (await _cluster.RefusalOfAsync(Whole(("a-web", Text("v"))))).Says("may be the engine");
     }
 
     [Theory]
@@ -103,17 +103,6 @@ public sealed class DeployPlanningTests
         _cluster.Run("a-two", Database("two"), on: "m2", app: "a");
 
         (await _cluster.RefusalOfAsync(Whole(("a-both", Database("one two"))))).Says("first destroy a-one.service or a-two.service");
-    }
-
-    [Fact]
-    public async Task An_older_machine_that_cannot_lead_holds_no_rename_back()
-    {
-        _cluster.Run("a-db", Database(), app: "a");
-        _cluster.ChangeMachines("m3", machine => machine with { Revision = Revisions.Release04, IsEngineDisabled = true });
-
-        var plan = await _cluster.PlanAsync(Whole(("a-pg", Database())));
-
-        Assert.Equal(new RenamedUnit("a-db.service", TargetState.Launched, "m1"), Assert.Single(plan.Steps).Renames);
     }
 
     [Fact]

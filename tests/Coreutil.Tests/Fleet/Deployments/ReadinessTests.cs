@@ -39,13 +39,13 @@ public sealed class ReadinessTests
     }
 
     [Theory]
-    [InlineData(1, "inactive", true, null)]
-    [InlineData(1, "failed", false, "failed")]
-    [InlineData(2, "inactive", false, null)]
-    [InlineData(2, "failed", false, null)]
-    public void Only_the_oldest_fleetd_is_believed_without_the_result_of_a_start(int revision, string state, bool isDone, string? failure)
+    [InlineData(false, "inactive", true, null)]
+    [InlineData(false, "failed", false, "failed")]
+    [InlineData(true, "inactive", false, null)]
+    [InlineData(true, "failed", false, null)]
+    public void Only_fleet_1_0_is_believed_without_the_result_of_a_start(bool isNative, string state, bool isDone, string? failure)
     {
-        _cluster.ChangeMachines("m1", machine => machine with { Revision = revision });
+        _cluster.ChangeMachines("m1", machine => machine with { IsNative = isNative });
         var command = _cluster.Run("migrate", Text("v", settings: "Type=oneshot\n"));
         _cluster.Publish(command, state, "dead");
 

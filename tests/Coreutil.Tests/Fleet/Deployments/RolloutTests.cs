@@ -213,7 +213,7 @@ public sealed class RolloutTests
     [InlineData(OperationPhase.Restoring, false)]
     public void Only_a_restore_takes_a_global_unit_off_a_machine_that_is_too_old(OperationPhase phase, bool isLoss)
     {
-        _cluster.ChangeMachines("m3", machine => machine with { Revision = Revisions.Release03 });
+        _cluster.ChangeMachines("m3", machine => machine with { IsNative = false });
         _cluster.Set(Unit("g", Text("v", "Global=true")));
         var next = Unit("g", Text("v", "Global=true\nPort=auto"));
         _cluster.AddDeployment(phase, StepTo(next));
@@ -346,7 +346,7 @@ public sealed class RolloutTests
     [InlineData("lost", false)]
     public void Only_a_machine_that_can_answer_is_asked_to_prepare(string machineId, bool isAsked)
     {
-        _cluster.ChangeMachines("m2", machine => machine with { Revision = Revisions.Release03 });
+        _cluster.ChangeMachines("m2", machine => machine with { IsNative = false });
 
         Assert.Equal(isAsked, PreparationRule.Of(Unit("web", Text("v", Download)), machineId, _cluster.State, "deploy", "1") is not null);
     }

@@ -25,12 +25,11 @@ public sealed class PrivatePortRulesTests
         using var fleet = new ScriptedFleet();
         string file = fleet.Write("db.service", _database);
         fleet.Do(cancel => new RosterStore(fleet.Store, fleet.Paths).WriteAsync(_on, cancel));
-        Restart(fleet.Machines[0], machine => machine.Revision = Revisions.Release04);
         Restart(fleet.Machines[1], machine => machine.PortFilter = new("nft is missing"));
 
         var (exit, text) = fleet.Fleetctl($"deploy {file}");
         Assert.Equal(1, exit);
-        Assert.Matches("no machine can keep its Port= private: .* it has coreutil 0.4.0: upgrade it", text);
+        Assert.Matches("no machine can keep its Port= private: .* it is not in the roster", text);
 
         fleet.Start(_database, "db");
         Assert.Equal("", fleet.Running);
@@ -110,11 +109,11 @@ public sealed class PrivatePortRulesTests
     [Fact]
     public void A_machine_is_named_if_it_would_stay_open_or_be_shut_out()
     {
-        var machine = new MachineState { Id = "a", PublicIp = "10.0.0.1", PortFilter = new() };
+        var machine = new MachineState { Id = "a", PublicIp = "10.0.0.1", IsNative = true, PortFilter = new() };
 
         Assert.Null(Judge(machine with { PortFilter = new(Source: "10.1.0.1") }));
         Assert.Matches("10.0.0.1 calls the others from 10.2.0.1", Judge(machine with { PortFilter = new(Source: "10.2.0.1") }));
-        Assert.Matches("cannot filter: it has coreutil 0.4.0", Judge(machine with { Revision = Revisions.Release04 }));
+        Assert.Matches("cannot filter: it runs fleet 1.0", Judge(machine with { IsNative = false }));
         Assert.Matches("does not answer", Judge(machine with { LeavesWith = [] }));
 
         static string? Judge(MachineState machine) => PortRules.FindProblem(PortRules.MachinesOf(FactsOf(machine)).Single(), _on);

@@ -193,14 +193,6 @@ public sealed class CheckTests
         Assert.EndsWith(expected, check.Verdict.Trouble!.Text, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("CheckTimeoutSec=5", 6)]
-    [InlineData("CheckIntervalSec=5", 6)]
-    [InlineData("DrainTimeoutSec=5", 6)]
-    [InlineData("", 5)]
-    public void Only_a_unit_with_its_own_times_needs_a_newer_fleetd(string setting, int revision) =>
-        Assert.Equal(revision, new StoredUnit("", $"[X-Fleet]\nPort=auto\n{Routed}\n{setting}\n").NeededRevision);
-
     [Fact]
     public async Task A_port_without_a_check_passes_when_it_accepts_a_connection()
     {

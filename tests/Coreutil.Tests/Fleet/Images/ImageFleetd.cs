@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
@@ -29,8 +30,6 @@ internal sealed class ImageFleetd(string id) : IAsyncDisposable
     /// <summary>The machines that this one knows. At first it is alone.</summary>
     public MachineState[] Cluster { get; set; } = [];
 
-    public int Revision { get; set; } = MachineState.CurrentRevision;
-
     public async Task StartAsync()
     {
         _server = await LoopbackServer.StartAsync(AnswerAsync);
@@ -50,7 +49,7 @@ internal sealed class ImageFleetd(string id) : IAsyncDisposable
     {
         var snapshot = RegistrySnapshot.Empty with { Machines = Fleets.ClusterOf(Cluster).Machines };
         var handler = new ImagesHandler(() => snapshot, Engine.Images, _forwarder, id, machine => snapshot.Machines[machine].IsMember);
-        string availability = $$"""{ "unavailable": [], "hasRestarts": true, "revision": {{Revision}} }""";
+        string availability = $$"""{ "unavailable": [], "hasRestarts": true, "version": "{{ProgramVersion.Current}}" }""";
         return http.Request.Path.Value switch
         {
             "/fleet/v1/x-images" => handler.AnswerAsync(http),

@@ -82,19 +82,17 @@ public sealed class ImagePinsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("", 6, "^WARNING: .* /data, which a new image or machine finds empty.*$")]
-    [InlineData("", 5, "^WARNING: .* /data, which each start finds empty.*$")]
-    [InlineData("[X-Fleet]\nOnce=true", 6, "^WARNING: .* each run leaves a new volume.*$")]
-    [InlineData("[X-Fleet]\nImageVolumes=same-image", 6, "^$")]
-    [InlineData("Volume=own:/data", 6, "^$")]
-    [InlineData("Volume=own:/data/db:z", 6, "outside Volume=own:/data/db:z: write Volume=own:/data:z, .*ImageVolumes=keep")]
-    [InlineData("Volume=own:/data/db\n[X-Fleet]\nBackup=vault", 6, "write Volume=own:/data, which moves its files there$")]
-    [InlineData("Volume=/etc/db:/data/db:ro", 6, "which a new image or machine finds empty")]
-    [InlineData("Volume=own:/database", 6, "which a new image or machine finds empty")]
-    [InlineData("[X-Fleet]\nBackup=vault", 6, "which its backups leave out: add Volume=NAME:/data")]
-    public async Task Data_that_the_file_does_not_keep_gets_one_warning_for_all_instances(string lines, int revision, string expected)
+    [InlineData("", "^WARNING: .* /data, which a new image or machine finds empty.*$")]
+    [InlineData("[X-Fleet]\nOnce=true", "^WARNING: .* each run leaves a new volume.*$")]
+    [InlineData("[X-Fleet]\nImageVolumes=same-image", "^$")]
+    [InlineData("Volume=own:/data", "^$")]
+    [InlineData("Volume=own:/data/db:z", "outside Volume=own:/data/db:z: write Volume=own:/data:z, .*ImageVolumes=keep")]
+    [InlineData("Volume=own:/data/db\n[X-Fleet]\nBackup=vault", "write Volume=own:/data, which moves its files there$")]
+    [InlineData("Volume=/etc/db:/data/db:ro", "which a new image or machine finds empty")]
+    [InlineData("Volume=own:/database", "which a new image or machine finds empty")]
+    [InlineData("[X-Fleet]\nBackup=vault", "which its backups leave out: add Volume=NAME:/data")]
+    public async Task Data_that_the_file_does_not_keep_gets_one_warning_for_all_instances(string lines, string expected)
     {
-        _fleetd.Revision = revision;
         _fleetd.Engine.Describe("'Config': { 'Volumes': { '/data': {} } }");
 
         await PinAsync(lines);

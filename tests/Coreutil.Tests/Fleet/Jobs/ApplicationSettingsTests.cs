@@ -94,12 +94,15 @@ public sealed class ApplicationSettingsTests
     [Theory]
     [InlineData("Once=true", true)]
     [InlineData("Credential=a", true)]
+    [InlineData("Sticky=strict", true)]
+    [InlineData("CheckTimeoutSec=5", true)]
+    [InlineData("CredentialVersion=none", true)]
     [InlineData("Once=false", false)]
     [InlineData("Sticky=true", false)]
     [InlineData("Surge=false", false)]
     [InlineData("MembersOnly=false", false)]
     [InlineData("RouteCompression=false", false)]
-    public void An_older_fleetd_finds_no_machine_for_a_unit_whose_settings_it_would_ignore(string line, bool isNewer)
+    public void Fleet_1_0_finds_no_machine_for_a_unit_whose_settings_it_would_ignore(string line, bool isNewer)
     {
         var unit = Store($"[X-Fleet]\n{line}\n");
 
@@ -142,7 +145,7 @@ public sealed class ApplicationSettingsTests
         Assert.False(Unit("a", Container(volume, $"Global=true\n{demands}")).Requirements.IsSticky);
 
     [Fact]
-    public void An_instance_that_an_older_fleetd_has_copied_from_a_template_finds_a_machine() =>
+    public void An_instance_that_fleet_1_0_has_copied_from_a_template_finds_a_machine() =>
         Assert.Empty(Fleets.Demands("a@1.service", "Credential=pw", "MachineMetadata=fleetd=newer").Metadata);
 
     private static StoredUnit Store(string text) => UnitText.FromOptions("a.service", UnitText.Read(text)).Unit!;

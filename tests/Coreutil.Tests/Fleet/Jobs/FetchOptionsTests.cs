@@ -1,7 +1,4 @@
-using System.Text.Json.Nodes;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
-using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Fleets;
 
@@ -19,7 +16,7 @@ public sealed class FetchOptionsTests
         var settings = Demands("web@1.service", $"{_line}\\\nlogin=%p  dir=\"lib/%i/\"\tformat=tar.xz").Application;
 
         var item = Assert.Single(settings.Fetches);
-        Assert.Equal(("web", "lib/1", "tar.xz", 5), (item.Login, item.Subdirectory, item.Format, settings.NeededRevision));
+        Assert.Equal(("web", "lib/1", "tar.xz"), (item.Login, item.Subdirectory, item.Format));
         Assert.Empty(settings.Credentials);
     }
 
@@ -55,41 +52,13 @@ public sealed class FetchOptionsTests
     }
 
     [Theory]
-    [InlineData("", 4, null)]
-    [InlineData("dir=a", 4, "its fleetd is too old for Fetch= as this unit has it")]
-    [InlineData("dir=a", 5, null)]
-    [InlineData("login=key", 5, "its secret_key_file cannot open the secret key")]
-    public void A_unit_needs_a_machine_that_can_follow_its_options(string options, int revision, string? reason)
+    [InlineData("dir=a", null)]
+    [InlineData("login=key", "its secret_key_file cannot open the secret key")]
+    public void A_unit_needs_a_machine_that_can_follow_its_options(string options, string? reason)
     {
         var job = Job("a.service", demands: [$"{_line} {options}"]);
 
-        Assert.Equal(reason, Placement.FindMismatch(job, Machine("m") with { Revision = revision }, []));
-    }
-
-    [Fact]
-    public void A_fleetd_of_revision_4_reads_a_requirement_that_does_no_harm_if_it_stores_it_again()
-    {
-        var unit = UnitText.FromOptions("a@.service", UnitText.Read($"[X-Fleet]\nOnce=true\n{_line} dir=%i\n")).Unit!;
-
-        string value = RegistryJson.WriteUnit(unit);
-
-        string older = JsonNode.Parse(value)!["x-text"]!.GetValue<string>();
-        Assert.Equal(($"{unit.Text}MachineMetadata=fleetd=revision-5\n", unit.Text), (older, RegistryJson.ReadUnit(value)));
-        var copy = UnitText.ReadRequirements("a@1.service", UnitText.Read(older));
-        Assert.Equal((0, unit.Hash), (copy.Metadata.Count, copy.Application.OnceHash));
-    }
-
-    [Fact]
-    public void A_unit_of_a_later_revision_fits_no_machine()
-    {
-        const int Later = MachineState.CurrentRevision + 1;
-        const string Source = "[X-Fleet]\nOnce=true\nUnknown=1\n";
-        string marked = $"{Source}MachineMetadata=fleetd=revision-{Later}\n";
-        var value = new JsonObject { ["x-text"] = marked, ["x-revision"] = Later, ["x-source"] = Source };
-
-        var unit = UnitText.ReadRequirements("a.service", UnitText.Read(RegistryJson.ReadUnit(value.ToJsonString())!));
-
-        Assert.Equal($"fleetd=revision-{Later}", unit.FirstUnmetMetadata(Machine("m").Metadata));
+        Assert.Equal(reason, Placement.FindMismatch(job, Machine("m") with { IsNative = true }, []));
     }
 
     [Theory]

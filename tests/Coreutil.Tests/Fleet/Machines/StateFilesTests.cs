@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Migrations.Data;
 
 namespace Coreutil.Tests.Fleet.Machines;
 
@@ -29,8 +30,8 @@ public sealed class StateFilesTests : IDisposable
     [Fact]
     public void A_damaged_line_hides_no_other_volume()
     {
-        File.WriteAllText($"{_directory}/volumes", "damaged\ndata 2026-01-01T00:00:00Z\n");
+        File.WriteAllText($"{_directory}/data-of", "damaged\ndata 2026-01-01T00:00:00Z\n");
 
-        Assert.Equal(["data"], new LoadedVolumes($"{_directory}/volumes", new SteppedTime()).Names.Keys);
+        Assert.Equal(["data"], LoadedVolumes.Read(_directory).Keys);
     }
 }

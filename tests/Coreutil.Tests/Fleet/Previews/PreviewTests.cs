@@ -98,14 +98,6 @@ public sealed class PreviewTests : IDisposable
     public void A_wrong_time_is_refused(string option, string reason) => _fleet.Expect(1, Deploy(option)).Says(reason);
 
     [Fact]
-    public void An_older_machine_would_keep_the_data()
-    {
-        using var older = new ScriptedFleet { ShownRevision = Revisions.Release05 };
-
-        older.Expect(1, Deploy("--expire 1h")).Says("on all machines");
-    }
-
-    [Fact]
     public void The_end_waits_for_a_deployment_and_for_a_client()
     {
         _fleet.Type(Deploy("--expire 5s --wait 20s"));

@@ -14,9 +14,8 @@ public sealed class ContainerAdmissionTests
 {
     private static readonly MachineState[] _machines =
     [
-        new() { Id = "front", ContainerEngine = ContainerEngine.Docker, Ingress = new(80, 443, HasAcme: false) },
-        new() { Id = "old", ContainerEngine = ContainerEngine.Docker, Revision = Revisions.Release04 },
-        new() { Id = "podman", ContainerEngine = ContainerEngine.Podman },
+        Fleets.Machine("front") with { IsNative = true, ContainerEngine = ContainerEngine.Docker, Ingress = new(80, 443, HasAcme: false) },
+        Fleets.Machine("podman") with { IsNative = true, ContainerEngine = ContainerEngine.Podman },
     ];
 
     private static RegistrySnapshot Cluster =>
@@ -31,7 +30,6 @@ public sealed class ContainerAdmissionTests
     [InlineData("Timezone=local\n[X-Fleet]\nMachineID=front", "^refused: .*Timezone= needs Podman")]
     [InlineData("Timezone=local", "^$")]
     [InlineData("Notify=healthy\n[X-Fleet]\nMachineID=front", "^$")]
-    [InlineData("Notify=healthy\n[X-Fleet]\nMachineID=old", "^refused: .*too old for Notify=healthy")]
     public void Only_a_container_that_newly_fits_no_machine_is_refused(string lines, string expected)
     {
         var job = Plan(lines);

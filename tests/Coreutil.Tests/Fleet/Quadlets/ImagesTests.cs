@@ -26,12 +26,12 @@ public sealed class ImagesTests
         Assert.Equal((full, isLocal), ($"{ImageName.Parse(typed)}", ImageName.Parse(typed)!.IsLocal));
 
     [Fact]
-    public void The_members_keep_the_layers_of_a_stored_unit_and_older_machines_do_not_get_it()
+    public void The_members_keep_the_layers_of_a_stored_unit_and_fleet_1_0_does_not_get_it()
     {
         string stored = RegistryJson.WriteUnit(new("", _uploaded.AddTo(Stored("")).Serialise()));
 
         Assert.Equal(_uploaded.Uploads.Distinct(), FileUses.SumsIn(stored));
-        Assert.Contains("fleetd=revision-5", stored, StringComparison.Ordinal);
+        Assert.Contains("fleetd=newer", stored, StringComparison.Ordinal);
         Assert.True(PinnedImage.IsIn(_uploaded.AddTo(Stored(""))));
         Assert.False(PinnedImage.IsIn(_uploaded.AddTo(Stored("Image=web:2"))));
     }

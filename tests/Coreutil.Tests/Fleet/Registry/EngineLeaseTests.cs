@@ -52,15 +52,13 @@ public sealed class EngineLeaseTests
         }
     }
 
-    [Theory]
-    [InlineData(4, true)]
-    [InlineData(99, false)]
-    public async Task An_engine_displaces_only_an_earlier_revision(int revision, bool isDisplaced)
+    [Fact]
+    public async Task An_engine_follows_that_of_the_previous_release()
     {
-        string value = $$"""{"MachineID":"m2","Version":1,"x-revision":{{revision}}}""";
+        string value = """{"MachineID":"m2","Version":1,"x-revision":7}""";
         await _keys.SetAsync(_layout.Lease, value, new(Ttl: _ttl), TestContext.Current.CancellationToken);
 
-        Assert.Equal(new LeaseOutcome(isDisplaced, isDisplaced ? _ttl : TimeSpan.Zero), await HoldAsync(_first));
+        Assert.Equal(new LeaseOutcome(false, TimeSpan.Zero), await HoldAsync(_first));
     }
 
     // The renewal may have arrived or not, so the engine reads the lease again.

@@ -61,7 +61,6 @@ public sealed class IngressLoopTests : IAsyncLifetime
         Assert.Equal((1, 1, null), (Proxy.Received.Count, _changes, _loop.Error));
     }
 
-    // A proxy of 0.4.0 knows neither guards nor redirects, so it would serve any plain endpoint.
     [Fact]
     public async Task The_instances_of_a_protected_route_are_only_behind_its_current_password()
     {
@@ -185,7 +184,7 @@ public sealed class IngressLoopTests : IAsyncLifetime
     public async Task An_instance_is_drained_when_the_proxy_says_so_and_its_predecessor_has_ended()
     {
         const string Earlier = "fleet-ingress-earlier.service";
-        await _bench.StartPredecessorAsync(Earlier, $"{ProxyUnit.Heading}{ProxyUnit.RevisionLine}6\n");
+        await _bench.StartPredecessorAsync(Earlier, ProxyUnit.Heading);
         await AddWithdrawnAsync(WithdrawalReason.Stopping);
 
         await PassAsync();

@@ -55,21 +55,19 @@ public sealed class ProxyProcessTests : IAsyncLifetime
         Assert.Null(_proxy.Error);
     }
 
-    [Theory]
-    [InlineData($"{ProxyUnit.Heading}{ProxyUnit.RevisionLine}6\n", true)]
-    [InlineData(ProxyUnit.Heading, false)]
-    [InlineData("[Service]\n", true)]
-    public async Task A_new_fleetd_stops_only_the_ingress_of_0_4_0(string text, bool continues)
+    [Fact]
+    public async Task A_new_fleetd_lets_the_earlier_ingress_finish_and_marks_its_own_for_a_downgrade()
     {
         const string Earlier = "fleet-ingress-earlier.service";
-        await _manager.LoadAsync(Earlier, text, Cancel);
+        await _manager.LoadAsync(Earlier, ProxyUnit.Heading, Cancel);
         await _manager.StartAsync(Earlier, Cancel);
         _fake.Listen();
 
         _proxy = _fake.NewProcess();
         await _proxy.KeepAsync(table: null, Cancel);
 
-        Assert.Equal((continues, true), (_manager.IsActive(Earlier), _manager.IsActive(_fake.Status.Name)));
+        Assert.Equal((true, true), (_manager.IsActive(Earlier), _manager.IsActive(_fake.Status.Name)));
+        (await _manager.ReadLoadedUnitsAsync(Cancel))[_fake.Status.Name].Says("\n# Revision 7\n");
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Migrations.Data;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.SketchedCluster;
 

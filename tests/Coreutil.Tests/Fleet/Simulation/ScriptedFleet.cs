@@ -72,9 +72,6 @@ internal sealed class ScriptedFleet : IDisposable
     /// <summary>True for a test that cuts a machine off for so long that its units start elsewhere too.</summary>
     public bool AllowsSecondCopies { get; set; }
 
-    /// <summary>The revision that fleetctl sees on all machines. Null: their own.</summary>
-    public int? ShownRevision { get; init; }
-
     /// <summary>The time for which each snapshot travels to fleetctl, so that two commands can act on the same one.</summary>
     public TimeSpan ReadDelay { get; set; }
 
@@ -231,21 +228,9 @@ internal sealed class ScriptedFleet : IDisposable
 
     private async Task<RegistrySnapshot> ReadAsync(CancellationToken cancel)
     {
-        var registry = ShowRegistry();
+        var registry = Registry;
         await (ReadDelay > TimeSpan.Zero ? Task.Delay(ReadDelay, _time, cancel) : Task.CompletedTask);
         return registry;
-    }
-
-    private RegistrySnapshot ShowRegistry()
-    {
-        var registry = Registry;
-        if (ShownRevision is not { } revision)
-        {
-            return registry;
-        }
-
-        var older = registry.Machines.Values.ToDictionary(machine => machine.Id, machine => machine with { Revision = revision });
-        return registry with { Machines = registry.Machines.SetItems(older) };
     }
 
     private void CheckHosts()

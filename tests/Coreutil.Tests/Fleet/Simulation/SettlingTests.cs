@@ -56,15 +56,14 @@ public sealed class SettlingTests : IDisposable
 
     [Theory]
     [InlineData(null, false)]
-    [InlineData("""{"MachineID":"m1","Version":1,"x-revision":5}""", false)]
-    [InlineData("""{"MachineID":"m1","Version":1,"x-revision":4}""", true)]
+    [InlineData("""{"MachineID":"m1","Version":1,"x-revision":7}""", false)]
     [InlineData("""{"MachineID":"m1","Version":1}""", true)]
     public void An_adoption_does_not_wait_for_a_leader_that_cannot_end_the_settling(string? lease, bool isAdopted)
     {
         _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Kill()));
         _fleet.Pass(1);
         _fleet.Restore(_fleet.Paths.Lease, lease);
-        _fleet.Restore(_fleet.Paths.Unsettled, "5");
+        _fleet.Restore(_fleet.Paths.Unsettled, "7");
         _fleet.Do(_fleet.User.AdoptAsync);
 
         _fleet.Do(async cancel => Assert.Equal(isAdopted, await _fleet.User.IsAdoptedAsync(cancel)));

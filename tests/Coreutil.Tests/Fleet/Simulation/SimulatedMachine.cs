@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Containers;
@@ -57,11 +58,13 @@ internal sealed class SimulatedMachine
 
     public string Id { get; }
 
+    public string StateDirectory => _config.StateDirectory;
+
     /// <summary>The key of the next fleetd.</summary>
     public SecretKey? Key { get; set; } = ClusterKey;
 
-    /// <summary>The revision that the next fleetd publishes.</summary>
-    public int Revision { get; set; } = MachineState.CurrentRevision;
+    /// <summary>The release that the next fleetd publishes.</summary>
+    public string Release { get; set; } = ProgramVersion.Current;
 
     /// <summary>What the next fleetd publishes about its filter.</summary>
     public PortFilterState? PortFilter { get; set; }
@@ -144,7 +147,7 @@ internal sealed class SimulatedMachine
             Disk = Disk,
             HasFence = _config.Fence,
             Version = FleetVersion.Current,
-            Revision = Revision,
+            CoreutilVersion = Release,
             SecretKeyId = Key?.Id,
         };
         _fleetd = new(

@@ -231,19 +231,6 @@ public sealed class SurgeTests : IDisposable
     }
 
     [Fact]
-    public void A_machine_with_an_earlier_fleetd_prevents_a_surge()
-    {
-        StartOne();
-        var registry = _fleet.Registry;
-        var older = registry with { Machines = registry.Machines.SetItem("m3", registry.Machines["m3"] with { Revision = 2 }) };
-        var operations = _fleet.OperationsOn(() => older);
-        var request = Request(("w@", Text("v2")));
-
-        var refusal = Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel)));
-        Assert.StartsWith("the fleetd of Machine(m3) is too old for --surge", refusal.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void Units_that_can_have_no_extra_instance_are_named_and_deployed()
     {
         _fleet.Start(Text("v1"), "a");

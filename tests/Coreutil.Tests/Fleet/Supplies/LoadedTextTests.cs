@@ -93,11 +93,11 @@ public sealed class LoadedTextTests
         Assert.Equal(paths, ReadOnlyPathsOf($"[Service]\n{lines}\n[X-Fleet]\nOnce=true\n{_fetch} dir=app\n"));
 
     [Theory]
-    [InlineData("", null)]
-    [InlineData("\nOnce=true", null)]
-    [InlineData(" dir=app", "-/cache/tree")]
-    public void A_unit_of_an_earlier_release_keeps_the_mounts_of_its_host(string option, string? paths) =>
-        Assert.Equal(paths, ReadOnlyPathsOf($"[Service]\nExecStart=/usr/bin/s3fs b /mnt\n[X-Fleet]\n{_fetch}{option}\n"));
+    [InlineData("")]
+    [InlineData("\nMembersOnly=true")]
+    [InlineData(" dir=app")]
+    public void No_other_setting_decides_whether_the_downloads_are_read_only(string option) =>
+        Assert.Equal("-/cache/tree", ReadOnlyPathsOf($"[Service]\nExecStart=/usr/bin/web\n[X-Fleet]\n{_fetch}{option}\n"));
 
     private static string? ReadOnlyPathsOf(string text) => Parse(Load("a.service", text)).Value("Service", "ReadOnlyPaths");
 

@@ -175,7 +175,7 @@ public sealed class FilesHandlerTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(404, """{ "error": { "code": 404, "message": "" } }""", "older than 0.4.0")]
+    [InlineData(404, """{ "error": { "code": 404, "message": "" } }""", "keeps no files")]
     [InlineData(502, "<html>", "status 502")]
     [InlineData(500, "{}", "status 500")]
     public async Task The_answer_of_another_server_is_no_success(int status, string body, string reason)

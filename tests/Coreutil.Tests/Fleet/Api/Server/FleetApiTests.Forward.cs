@@ -24,11 +24,11 @@ public sealed partial class FleetApiTests
     [InlineData("fleet.sock", "ssh.service", "m1", "unit does not exist")]
     [InlineData("fleet.sock", Unit, "m1", "it has no Port=")]
     [InlineData("fleet.sock", Database, "m1", "it has no open Port= at present")]
-    [InlineData("fleet.sock", Database, "m2", "Machine(m2) has coreutil 0.4.0, which is too old for forward")]
+    [InlineData("fleet.sock", Database, "m2", "Machine(m2) runs fleet 1.0")]
     public async Task Forward_needs_a_writable_address_and_an_open_port(string socket, string unit, string machine, string reason)
     {
-        var older = Fleets.Machine("m2") with { IsNative = true, Instance = "1", Revision = 5 };
-        await _machine.Registry.RegisterMachineAsync(older, TimeSpan.FromDays(1), Cancel);
+        var upstream = Fleets.Machine("m2");
+        await _machine.Registry.RegisterMachineAsync(upstream, TimeSpan.FromDays(1), Cancel);
         await CreateAsync(Unit, TargetState.Launched);
         await CreateDatabaseAsync();
         using var client = new FleetApiClient(new($"unix://{_directory}/{socket}"));

@@ -46,19 +46,17 @@ public sealed partial class FleetApiTests
         Assert.Contains(reason, Encoding.UTF8.GetString(content), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(4, null, "0.3.0, which is too old for exec:")]
-    [InlineData(5, "www", "0.4.0, which is too old for exec --user:")]
-    public async Task A_command_on_an_older_machine_names_its_release(int revision, string? user, string reason)
+    [Fact]
+    public async Task A_command_on_a_machine_of_fleet_1_0_is_refused()
     {
         await CreateAsync(Unit, TargetState.Launched);
-        var older = Fleets.Machine("m2") with { IsNative = true, Instance = "1", Revision = revision };
-        await _machine.Registry.RegisterMachineAsync(older, TimeSpan.FromDays(1), Cancel);
+        var upstream = Fleets.Machine("m2");
+        await _machine.Registry.RegisterMachineAsync(upstream, TimeSpan.FromDays(1), Cancel);
         await Eventually.IsTrueAsync(() => _machine.Registry.Snapshot.Machines.ContainsKey("m2"), "the machine does not arrive");
 
-        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenExecAsync(Unit, "m2", user, Cancel));
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => _client.OpenExecAsync(Unit, "m2", user: null, Cancel));
 
-        Assert.StartsWith($"Machine(m2) has coreutil {reason}", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Machine(m2) runs fleet 1.0", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -116,7 +114,7 @@ public sealed partial class FleetApiTests
     [Theory]
     [InlineData(200, """[{"id":"m2","units":[null]}]""", null)]
     [InlineData(200, """[{"id":"m3","units":[]}]""", "publishes an address at which another machine answers")]
-    [InlineData(404, "", "is not coreutil's")]
+    [InlineData(404, "", "does not report its usage")]
     [InlineData(500, "", "answers with the HTTP status 500")]
     public async Task Only_the_figures_of_the_asked_machine_count(int status, string body, string? error)
     {

@@ -1,8 +1,11 @@
+using Coreutil.Core.CommandLine;
+using Coreutil.Fleet.Releases;
+using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
 
-// docs/reference/compatibility.md: units with settings that a fleetd before revision 3 does not know.
+// docs/reference/compatibility.md: machines and engines that would ignore the settings of a unit.
 public sealed class OlderMachineTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();
@@ -12,19 +15,56 @@ public sealed class OlderMachineTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
-    [InlineData("Once=true")]
-    [InlineData("MoveAfterRestarts=3")]
-    [InlineData("MoveAfterRestarts=3\nGlobal=true")]
-    public void An_older_machine_never_gets_such_a_unit(string demands)
+    [InlineData("Once=true", "it runs fleet 1.0, which lacks Once=")]
+    [InlineData("Port=auto\nGlobal=true", "it runs fleet 1.0, which lacks Port=")]
+    [InlineData("Sticky=true", null)]
+    public void Fleet_1_0_gets_no_unit_whose_settings_it_would_ignore(string demands, string? reason) =>
+        Assert.Equal(reason, Placement.FindMismatch(SketchedCluster.Unit("a", Text("v", demands)), Fleets.Machine("m"), []));
+
+    [Theory]
+    [InlineData("0.4.0", "")]
+    [InlineData("", "Global=true")]
+    public void A_machine_that_breaks_the_rule_of_two_releases_gets_no_unit(string release, string demands)
     {
-        _fleet.Machines[0].Revision = 2;
-        _fleet.RestartFleetd(_fleet.Machines[0]);
-        _fleet.Pass(5);
+        Install(release);
 
         _fleet.Start(Text("v", demands), "a", "b", "c");
 
         Assert.Equal(["m2", "m3"], _fleet.Runs.Select(run => run.Machine).Distinct().Order(StringComparer.Ordinal));
-        _fleet.Type("why a").Says("its fleetd is too old");
+        _fleet.Type("why a").Says("at most two adjacent releases");
+    }
+
+    [Fact]
+    public void A_machine_of_the_previous_release_gets_any_unit()
+    {
+        Install(PreviousRelease.Version);
+
+        _fleet.Start(Text("v", "Port=auto\nMachineID=m1"), "a");
+
+        Assert.Equal("a/m1/v", _fleet.Running);
+    }
+
+    [Fact]
+    public void A_sticky_unit_is_unloaded_until_its_machine_has_a_fitting_release()
+    {
+        _fleet.StartOn("m1", Text("db", "Sticky=true"), "db");
+
+        Install("0.4.0");
+        Assert.Equal("", _fleet.Running);
+        _fleet.Type("why db").Says("it is unloaded, because coreutil");
+
+        Install(ProgramVersion.Current);
+        Assert.Equal("db/m1/db", _fleet.Running);
+    }
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void A_fleetd_that_has_ended_for_its_upgrade_breaks_no_rule(bool hasEnded, bool isRefused)
+    {
+        var machine = Fleets.Machine("m") with { IsNative = true, CoreutilVersion = "0.4.0", LeavesWith = hasEnded ? [] : null };
+
+        Assert.Equal(isRefused, Placement.FindReleaseObstacle(machine) is not null);
     }
 
     [Fact]
@@ -55,5 +95,12 @@ public sealed class OlderMachineTests : IDisposable
         _fleet.Pass(20);
 
         Assert.Single(_fleet.Runs);
+    }
+
+    private void Install(string release)
+    {
+        _fleet.Machines[0].Release = release;
+        _fleet.RestartFleetd(_fleet.Machines[0]);
+        _fleet.Pass(40);
     }
 }

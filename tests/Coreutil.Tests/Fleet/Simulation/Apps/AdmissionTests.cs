@@ -161,19 +161,6 @@ public sealed class AdmissionTests : IDisposable
     }
 
     [Fact]
-    public void A_global_unit_leaves_no_machine_that_is_too_old_for_its_new_file()
-    {
-        _fleet.Start(Text("g", "Global=true"), "g");
-        var registry = _fleet.Registry;
-        var old = registry.Machines.Values.Last() with { Revision = 4 };
-        var operations = _fleet.OperationsOn(() => registry with { Machines = registry.Machines.SetItem(old.Id, old) });
-        var pace = new DeployPace(Batch: 1, MaxUnavailable: 1, TimeSpan.Zero, TimeSpan.FromMinutes(1));
-        var request = new DeployRequest([new("g.service", Text("g", "Global=true\nPort=auto"))], pace);
-
-        Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel))).Message.Says("too old");
-    }
-
-    [Fact]
     public void A_global_unit_leaves_no_machine_that_lacks_an_engine_and_no_worker_in_silence()
     {
         _fleet.Start(Text("g", "Global=true"), "g");

@@ -191,19 +191,6 @@ public sealed class RenameTests : IDisposable
     }
 
     [Fact]
-    public void No_rename_begins_while_an_older_engine_could_lead()
-    {
-        _fleet.Type($"{Deploy} {_fleet.Folder(("db", Database()))}");
-        var registry = _fleet.Registry;
-        var old = registry.Machines.Values.Last() with { Revision = 5 };
-        var operations = _fleet.OperationsOn(() => registry with { Machines = registry.Machines.SetItem(old.Id, old) });
-        var pace = new DeployPace(Batch: 1, MaxUnavailable: 1, TimeSpan.Zero, TimeSpan.FromMinutes(1));
-        var request = new DeployRequest([new("shop-pg.service", Database())], pace) { App = "shop", IsWhole = true, IsPruning = true };
-
-        Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel))).Message.Says("too old");
-    }
-
-    [Fact]
     public void A_later_unit_with_the_old_name_is_no_leftover_of_the_rename()
     {
         var renamed = ("postgres", Database());

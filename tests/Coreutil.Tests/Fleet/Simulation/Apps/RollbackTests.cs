@@ -1,7 +1,5 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleetctl.Older;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
@@ -19,33 +17,30 @@ public sealed class RollbackTests : IDisposable
     public void Dispose() => _fleet.Dispose();
 
     [Theory]
-    [InlineData(Oneshot, false)]
-    [InlineData("", false)]
-    [InlineData(Oneshot, true)]
-    public void The_service_of_a_stopped_timer_comes_back_without_a_run(string type, bool isOlderClient)
+    [InlineData(Oneshot)]
+    [InlineData("")]
+    public void The_service_of_a_stopped_timer_comes_back_without_a_run(string type)
     {
         _fleet.Release(("web", Text("v")), ("purge", Text("p", "", type)), ("purge.timer", "[Timer]\nOnCalendar=2040-01-01\n"));
         _fleet.Type("stop a-purge.timer");
         _fleet.Release(("web", Text("v")));
 
-        RollBack(isOlderClient).Says("a-purge.timer does not come back");
+        _fleet.Type("rollback --app a").Says("a-purge.timer does not come back");
 
         Assert.Contains("a-purge.service", _fleet.Registry.Jobs.Keys);
         Assert.Empty(_fleet.RunsOf("a-purge"));
     }
 
-    [Theory]
+    [Fact]
     [SlowTest]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void An_instance_of_a_job_with_its_own_secret_does_not_run_its_old_file(bool isOlderClient)
+    public void An_instance_of_a_job_with_its_own_secret_does_not_run_its_old_file()
     {
         const string Job = "Once=true\nInstances=1\nCredential=db-%i";
         _fleet.SetSecret("db-1", "x");
         _fleet.Release(("migrate@", Text("v1", Job)));
         _fleet.Release(("migrate@", Text("v2", Job)));
 
-        RollBack(isOlderClient).Says("a-migrate@1.service keeps its file");
+        _fleet.Type("rollback --app a").Says("a-migrate@1.service keeps its file");
         _fleet.Release(("migrate@", Text("v2", Job)));
 
         Assert.Equal(2, _fleet.RunsOf("a-migrate@1").Length);
@@ -207,31 +202,14 @@ public sealed class RollbackTests : IDisposable
     }
 
     [Fact]
-    public void A_rollback_that_an_older_fleetd_cannot_plan_brings_the_old_secret_back()
+    public void A_rollback_brings_the_old_secret_back()
     {
         _fleet.SetSecret("pw", "old");
         _fleet.Release(("web", Text("v", "Credential=pw")));
         _fleet.SetSecret("pw", "new");
 
-        RollBack(isOlderClient: true);
+        _fleet.Type("rollback --app a");
 
         Assert.Equal("old", _fleet.Find("a-web")!.Credentials["pw"]);
-    }
-
-    private string RollBack(bool isOlderClient)
-    {
-        if (!isOlderClient)
-        {
-            return _fleet.Type("rollback --app a");
-        }
-
-        using var remarks = new StringWriter();
-        var undone = _fleet.Registry.Deployments.Values.Last();
-        var api = new RegistryApi(_fleet.Store, _fleet.Paths, TimeProvider.System, _ => Task.FromResult(_fleet.Registry));
-        var request = new DeployRequest([], undone.Plan.Pace, Undoes: undone.Number) { App = "a" };
-        _fleet.Do(async cancel => request = await OlderRollback.PlanAsync(api, remarks, undone, request, cancel));
-        _fleet.Do(cancel => _fleet.Operations.DeployAsync(request, cancel));
-        Assert.Equal(OperationPhase.Done, _fleet.Finish());
-        return remarks.ToString();
     }
 }

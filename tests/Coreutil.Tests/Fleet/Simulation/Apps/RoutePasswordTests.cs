@@ -119,18 +119,14 @@ public sealed class RoutePasswordTests : IDisposable
     }
 
     [Fact]
-    public void The_route_around_a_protected_prefix_must_be_hidden_from_an_older_ingress()
+    public void An_open_site_may_have_a_prefix_with_a_password()
     {
-        const string Advice = "add RoutePassword=none to web.service";
-        string admin = Site("admin", "a.test/admin", "one");
-        _fleet.Type($"deploy {Site("web", "a.test")} {Site("api", "a.test/api")}");
+        _fleet.Type($"deploy {Site("web", "a.test")} {Site("admin", "a.test/admin", "one")}");
 
-        _fleet.Expect(1, $"deploy {admin}").Says(Advice);
-        _fleet.Expect(1, $"start {admin}").Says(Advice);
-        _fleet.Type($"deploy {admin} {Site("web", "a.test", "none")}");
-
-        _fleet.Expect(1, "rollback").Says(Advice);
-        _fleet.Expect(1, $"deploy {Site("web", "a.test")}").Says(Advice);
+        var table = new RoutingTable(_fleet.Registry);
+        var guarded = table.Routes.Where(routed => routed.Units[0].Application.Site.Password is not null);
+        Assert.Equal(["a.test/admin"], guarded.Select(routed => routed.Route.Address));
+        Assert.Equal(2, table.Routes.Count(routed => table.FindHealthy(routed.Units).Length == 1));
     }
 
     [Theory]

@@ -264,19 +264,6 @@ public sealed class StandInTests : IDisposable
         _fleet.Expect(reason is null ? 0 : 1, $"deploy --dry-run {_fleet.Write(file, text)}").Says(reason ?? "create");
     }
 
-    [Theory]
-    [InlineData(true, "the engine is too old for Surge=")]
-    [InlineData(false, "an ingress is too old for it")]
-    public void An_engine_or_ingress_of_0_4_0_refuses_the_setting(bool isWorker, string reason)
-    {
-        var machines = RegistrySnapshot.Empty.Machines
-            .Add("old", new() { Id = "old", Revision = Revisions.Release04, Ingress = new(80, 443, HasAcme: false) })
-            .Add("new", new() { Id = "new", IsEngineDisabled = isWorker });
-        var job = Job.Planned("web.service", new("", Text("v1", Surging)), TargetState.Launched);
-
-        AdmissionRules.Judge(new(RegistrySnapshot.Empty with { Machines = machines }, [job])).Refusal!.Says(reason);
-    }
-
     [Fact]
     public void A_stand_in_has_the_names_and_the_user_of_its_unit_but_no_alias()
     {

@@ -55,6 +55,16 @@ internal static class DataFleet
         fleet.Pass(30);
     }
 
+    /// <summary>Writes the notes by which 0.4.0 remembered that a unit was first on m1, and later on m2.</summary>
+    public static void NoteOldLoads(this ScriptedFleet fleet, params string[] names)
+    {
+        for (int number = 0; number < 2; number++)
+        {
+            string path = Path.Combine(fleet.Machines[number].StateDirectory, "data-of");
+            File.WriteAllLines(path, names.Select(name => $"{name} 2020-01-0{number + 1}T00:00:00Z"));
+        }
+    }
+
     /// <summary>Restarts each fleetd that runs.</summary>
     /// <param name="isUpgrade">The registry is then as 0.4.0 leaves it.</param>
     public static void RestartAll(this ScriptedFleet fleet, bool isUpgrade = false)

@@ -76,6 +76,7 @@ public sealed class DataRecordTests : IDisposable
     {
         string start = $"start {_fleet.Write("db.container", ContainerText("db", volume))}";
         _fleet.Type(start, "data use --empty db", "destroy db");
+        _fleet.NoteOldLoads(volume.StartsWith('/') ? ["db.service"] : ["db.service", volume]);
         _fleet.RestartAll(isUpgrade: true);
 
         Assert.Equal($"{key}/m2/current {key}/m1/older", _fleet.Copies());
@@ -88,6 +89,7 @@ public sealed class DataRecordTests : IDisposable
     {
         string start = $"start {_fleet.Write("db.container", ContainerText("db", "data"))}";
         _fleet.Type(start, "data use --empty db", "destroy db");
+        _fleet.NoteOldLoads("db.service", "data");
         _fleet.LoseSecond();
         _fleet.RestartAll(isUpgrade: true);
         _fleet.BringSecondBack();

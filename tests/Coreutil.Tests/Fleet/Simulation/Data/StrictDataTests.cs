@@ -139,12 +139,12 @@ public sealed class StrictDataTests : IDisposable
     }
 
     [Theory]
-    [InlineData("strict", 6)]
-    [InlineData("\"strict\"", 6)]
-    [InlineData("true", 1)]
-    public void Only_the_strict_form_needs_a_new_fleetd(string value, int revision)
+    [InlineData("strict", true)]
+    [InlineData("\"strict\"", true)]
+    [InlineData("true", false)]
+    public void Only_the_strict_form_needs_a_new_fleetd(string value, bool needsCoreutil)
     {
-        Assert.Equal(revision, new StoredUnit("", Service($"Sticky={value}")).NeededRevision);
+        Assert.Equal(needsCoreutil, new StoredUnit("", Service($"Sticky={value}")).NeedsNewerFleetd);
     }
 
     [Fact]

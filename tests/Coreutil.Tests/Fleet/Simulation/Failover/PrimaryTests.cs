@@ -141,13 +141,11 @@ public sealed class PrimaryTests
     [InlineData("Port=1234\nCheckPrimary=/primary\nBackup=vault", "replication would undo a restore")]
     [InlineData("Port=auto\nCheckPrimary=/primary\nSurge=true", "cannot be used with Surge=true")]
     [InlineData("Port=1234\nCheckPrimary=http://:8008/primary", "port 8008 of CheckPrimary= collides")]
-    [InlineData("Port=1234\nCheckPrimary=/primary", "too old for CheckPrimary=: upgrade Machine(m3)", 6)]
-    public async Task A_setting_that_cannot_work_is_refused(string demands, string reason, int revision = 7)
+    public async Task A_setting_that_cannot_work_is_refused(string demands, string reason)
     {
         var cluster = new SketchedCluster();
         cluster.SetSecret("vault", "1");
         cluster.Run("other", ScriptedFleet.Text("v1", "Port=8008"));
-        cluster.ChangeMachines("m3", machine => machine with { Revision = revision });
 
         var request = SketchedCluster.DryRun(("db", ScriptedFleet.Text("v1", demands, "StateDirectory=db\n")));
         Assert.Contains(reason, await cluster.RefusalOfAsync(request), StringComparison.Ordinal);

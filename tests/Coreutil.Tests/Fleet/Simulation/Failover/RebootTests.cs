@@ -195,18 +195,6 @@ public sealed class RebootTests : IDisposable
         Assert.Null(Fleet.Store[Fleet.Paths.Turn]);
     }
 
-    [Fact]
-    public void A_machine_that_an_earlier_engine_has_rebooted_must_get_its_units_back()
-    {
-        Fleet.Type("reboot --no-block --timeout 2m m2");
-        UntilStage("m2", RebootStage.Away);
-        Fleet.Do(cancel => Fleet.User.Gate.ForgetAsync(["m2"], cancel));
-        _site["m2"].Host.Sick = "v1";
-        Fleet.Until(() => !Reboot.IsOpen);
-
-        Reboot.Reason!.Text.Says("m2 is back, but db@2.service fails its check");
-    }
-
     [Theory]
     [InlineData(true, "the member of etcd on m3 is not healthy")]
     [InlineData(false, "db@3.service fails its check")]
@@ -322,17 +310,15 @@ public sealed class RebootTests : IDisposable
         Assert.Equal((OperationPhase.Done, 2), (Reboot.Phase, Fleet.FewestServing));
     }
 
-    [Theory]
-    [InlineData(7, "m3 does not run fleet under systemd")]
-    [InlineData(6, "m3 has coreutil 0.5.0: upgrade it first")]
-    public void A_node_or_an_older_machine_is_refused(int revision, string reason)
+    [Fact]
+    public void A_node_is_refused()
     {
-        (_site["m3"].Reboot, _site["m3"].Revision) = (null, revision);
+        _site["m3"].Reboot = null;
         Fleet.Do(_site["m3"].Kill);
         Fleet.Do(_site["m3"].Start);
         Fleet.Pass(5);
 
-        Fails("reboot --all", reason);
+        Fails("reboot --all", "m3 does not run fleet under systemd");
     }
 
     public void Dispose() => _site.Dispose();

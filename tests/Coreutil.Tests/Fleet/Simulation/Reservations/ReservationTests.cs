@@ -313,15 +313,6 @@ public sealed class ReservationTests : IDisposable
     }
 
     [Fact]
-    public void Deployments_take_turns_while_a_machine_has_an_older_release()
-    {
-        using var mixed = new ScriptedFleet { ShownRevision = Revisions.Release05 };
-        mixed.Hold(mixed.Deploy("a", ("web", Text("v1"))));
-
-        mixed.Waits(mixed.Deploy("b", ("web", Text("v1"))), "has reserved the cluster");
-    }
-
-    [Fact]
     public void An_abort_never_undoes_a_release_that_has_ended()
     {
         _fleet.Release(("web", Text("v1")));

@@ -98,29 +98,6 @@ public sealed class OperationStatusTests : IDisposable
         Assert.Equal(OperationPhase.Done, Finish(Begin(drain)).Phase);
     }
 
-    [Theory]
-    [InlineData("restart w@1")]
-    [InlineData("scale FILE 3")]
-    [InlineData("scale FILE 1")]
-    [InlineData("rebalance")]
-    [InlineData("drain m1")]
-    [InlineData("deploy FILE")]
-    public void A_command_prints_the_same_in_a_cluster_of_older_machines(string line)
-    {
-        using var older = new ScriptedFleet();
-        foreach (var machine in older.Machines)
-        {
-            machine.Revision = 4;
-            older.RestartFleetd(machine);
-        }
-
-        line = line.Replace("FILE", _fleet.Files(("w@", Text("v2"))), StringComparison.Ordinal);
-        Array.ForEach([older, _fleet], fleet => fleet.StartOn("m1", Text("v1"), "w@1", "w@2"));
-
-        Assert.Equal(older.Type(line), _fleet.Type(line));
-        Assert.Empty(older.Registry.Operations);
-    }
-
     private string Begin(OperationRequest request) => Ask(cancel => _fleet.Operations.BeginAsync(request, cancel)).Id;
 
     private OperationStatus Finish(string id)
