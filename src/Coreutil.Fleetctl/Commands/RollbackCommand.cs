@@ -119,6 +119,28 @@ internal static class RollbackCommand
         return await new DeployRun(api, context) { Warning = warning, Send = api.Operations.RollBackAsync }.RunAsync(request, cancel);
     }
 
+    /// <summary>
+    /// Warns the user of "deploy || rollback". Refused files may never have reached the cluster, so nothing shows whether there were
+    /// any. Only a user who gives the number certainly means this deployment.
+    /// </summary>
+    private static string? FindWarning(Deployment undone, string? word)
+    {
+        if (word == $"{undone.Number}" || undone.Progress is not { Phase: OperationPhase.Done, Error: null })
+        {
+            return null;
+        }
+
+        string units = word is null ? "" : $" of {word}";
+        string kind = undone.Plan switch
+        {
+            { Undoes: { } earlier } => $" (the rollback of {earlier})",
+            { Secret: { } secret } => $" (a new value of {secret.To.Name})",
+            _ => "",
+        };
+        return $"This rollback undoes the last good release{units}, deployment {undone.Number}{kind}. "
+            + "If deploy has refused files since, they changed nothing and need no rollback.";
+    }
+
     private static async Task<Deployment> FindAsync(IFleetApi api, string? word, string? app, CancellationToken cancel)
     {
         var all = await api.Operations.ListDeploymentsAsync(cancel);
