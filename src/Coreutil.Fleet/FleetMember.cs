@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Linux;
 using Coreutil.Core.ServiceManager;
 using Coreutil.Core.Tasks;
@@ -159,7 +160,7 @@ internal sealed class FleetMember
         {
             Beats = beats,
             MayHaveUnits = () => known.IsAny,
-            FindObstacleAsync = cancel => releases.FindObstacleAsync(_id, readMachine().CoreutilVersion, cancel),
+            FindObstacleAsync = cancel => releases.FindObstacleAsync(_id, ProgramVersion.Current, cancel),
             HasReported = () => _publisher!.HasReported,
         };
         var inspector = ground.Check is null ? new PortInspector(ground.Manager, ground.Containers) : null;
