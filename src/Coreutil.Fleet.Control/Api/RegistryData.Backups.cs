@@ -2,7 +2,6 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;

@@ -4,7 +4,6 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleetctl.Loading;
-using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Apps;
@@ -38,7 +37,7 @@ public sealed class AppNames
     {
         string[] files = [.. units.Select(unit => unit.Name)];
         var present = await api.ListUnitsAsync(cancel);
-        var apps = await AppUnits.ListAsync(api, cancel);
+        var apps = await api.Operations.ListAppsAsync(cancel);
         var owned = Array.Find(apps, one => one.Name == app)?.Units ?? [];
         var names = new AppNames(app, files, owned);
         var existing = owned.Select(Instance.ServiceOf).ToHashSet(StringComparer.Ordinal);

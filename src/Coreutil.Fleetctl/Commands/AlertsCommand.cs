@@ -3,7 +3,6 @@ using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Lists;

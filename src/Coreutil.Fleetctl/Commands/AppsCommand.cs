@@ -7,7 +7,6 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Lists;
-using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 
 namespace Coreutil.Fleetctl.Commands;
@@ -21,7 +20,7 @@ internal static class AppsCommand
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, ListCommand.Request request, CancellationToken cancel)
     {
-        var apps = await AppUnits.ListAsync(api, cancel);
+        var apps = await api.Operations.ListAppsAsync(cancel);
         var overview = await api.ReadOverviewAsync(cancel);
         var deployments = (await api.Operations.ListDeploymentsAsync(cancel)).ToLookup(one => one.Plan.App);
         var units = (overview?.Units ?? []).Where(unit => unit.IsWanted || unit.State == UnitRow.Failed).ToLookup(unit => unit.App);

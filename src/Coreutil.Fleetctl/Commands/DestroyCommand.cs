@@ -4,7 +4,6 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
@@ -103,7 +102,7 @@ internal static class DestroyCommand
     private static async Task<bool> IsOnlyAwaitedAsync(IFleetApi api, AppletContext context, string app, CancellationToken cancel)
     {
         bool hasCancelled = await EarlierCommands.CancelAsync(api, context, new(app), "destroy", cancel);
-        return hasCancelled && (await AppUnits.ListAsync(api, cancel)).All(other => other.Name != app);
+        return hasCancelled && (await api.Operations.ListAppsAsync(cancel)).All(other => other.Name != app);
     }
 
     private static Task CancelEarlierAsync(IFleetApi api, AppletContext context, string[] units, CancellationToken cancel) =>

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Journals;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Selection;

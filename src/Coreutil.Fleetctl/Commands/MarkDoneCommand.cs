@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;

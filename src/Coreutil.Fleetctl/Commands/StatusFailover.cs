@@ -3,10 +3,8 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Failover;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Selection;
-using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Commands;

@@ -3,11 +3,9 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleetctl.Following;
-using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Data;

@@ -2,12 +2,10 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Fleetctl.Following;
-using Coreutil.Fleetctl.Sessions;
 
 namespace Coreutil.Fleetctl.Data;
 

@@ -3,7 +3,6 @@ using System.Text;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
@@ -193,9 +192,9 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     private Task<ImmutableArray<UnitStateEntry>> FindStatesAsync(string name, CancellationToken cancel) =>
         _turns.RunAsync(() => api.FindStatesAsync(name, cancel));
 
-    /// <param name="mustExist">False: a missing unit may still be created, as upstream fleetctl assumes.</param>
+    /// <summary>A missing unit may still be created, as upstream fleetctl assumes.</summary>
     private async Task<UnitEntry> UntilAsync(
-        string name, Func<UnitEntry, bool> isThere, WaitPolicy policy, string state, CancellationToken cancel, bool mustExist = false)
+        string name, Func<UnitEntry, bool> isThere, WaitPolicy policy, string state, CancellationToken cancel)
     {
         var pause = new PollPause(context.Time);
         using var step = context.Progress?.Begin(() => $"Waiting for {name} to be {state}");
@@ -207,11 +206,6 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
             if (unit is not null && isThere(unit))
             {
                 return unit;
-            }
-
-            if (unit is null && mustExist)
-            {
-                throw new UnitWaitException($"somebody has destroyed {name} before it was {state}");
             }
 
             var waited = pause.Waited;

@@ -2,7 +2,6 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 

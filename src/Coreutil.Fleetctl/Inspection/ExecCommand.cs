@@ -3,7 +3,6 @@ using System.Text.Json;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Inspection;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;

@@ -4,7 +4,6 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Inspection;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;

@@ -2,7 +2,6 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;

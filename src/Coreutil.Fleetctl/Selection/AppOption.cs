@@ -48,7 +48,7 @@ public sealed class AppOption(string description = "Only the units of this appli
             return null;
         }
 
-        var apps = await AppUnits.ListAsync(api, cancel);
+        var apps = await api.Operations.ListAppsAsync(cancel);
         if (Array.Find(apps, app => app.Name == name) is { } found)
         {
             return new(name, found.Units) { Preview = found.Preview };

@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Selection;
@@ -17,12 +15,6 @@ public sealed class AppUnits(string app, ImmutableArray<string> units)
     public string Name => app;
 
     public Preview? Preview { get; init; }
-
-    /// <exception cref="FleetApiException">The fleetd knows no applications.</exception>
-    public static async Task<AppEntry[]> ListAsync(IFleetApi api, CancellationToken cancel)
-    {
-        return await api.Operations.ListAppsAsync(cancel);
-    }
 
     public bool Contains(string unit) => _units.Contains(unit);
 

@@ -5,9 +5,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Loading;
-using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Shipping;

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Coreutil.Fleetctl.Ssh;
 
 /// <summary>One way to log in to a host.</summary>
@@ -26,8 +24,4 @@ internal sealed record SshLogin(string User, string Host, int Port)
 
     /// <summary>The connection passes another host, which sees the logins for all hosts behind it.</summary>
     public bool HasJumpHost { get; init; }
-
-    /// <summary>Returns the login as <c>--tunnel</c> takes it.</summary>
-    public override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"{User}@{(Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)}:{Port}");
 }

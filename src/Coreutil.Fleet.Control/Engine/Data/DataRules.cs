@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Jobs.Backups;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;

@@ -31,7 +31,7 @@ public sealed class LoginChoiceTests : IDisposable
     {
         var settings = await Choice.CompleteAsync(new() { Tunnel = tunnel, Username = user }, Cancel);
 
-        Assert.Equal(login, $"{settings.Bastion}");
+        Assert.Equal(login, TextOf(settings.Bastion));
     }
 
     [Theory]
@@ -48,7 +48,7 @@ public sealed class LoginChoiceTests : IDisposable
 
         var chosen = await Choice.ForMachineAsync(settings, [settings], "10.0.0.2", port, Cancel);
 
-        Assert.Equal(login, $"{chosen}");
+        Assert.Equal(login, TextOf(chosen));
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class LoginChoiceTests : IDisposable
 
         var login = await Choice.ForMachineAsync(first, [first, second], "10.0.0.2", port: null, Cancel);
 
-        Assert.Equal("ubuntu@10.0.0.2:2202", $"{login}");
+        Assert.Equal("ubuntu@10.0.0.2:2202", TextOf(login));
     }
 
     // A changed key is refused in each case.
@@ -131,4 +131,6 @@ public sealed class LoginChoiceTests : IDisposable
         File.WriteAllText($"{_home}/{file}", name.Length == 0 ? "" : $"{name} {Ed25519}\n");
         return $"{_home}/{file}";
     }
+
+    private static string TextOf(SshLogin login) => $"{login.User}@{login.Host}:{login.Port}";
 }

@@ -7,7 +7,9 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Releases;
+using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Fleet.Simulation;
+using Coreutil.Tests.Fleet.Simulation.Applications;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Applets.Fleetctl;

@@ -121,7 +121,8 @@ public sealed class DeployPlanningTests
     {
         var old = HaltRename();
         var rename = _cluster.Registry.Deployments.Values.Last();
-        _cluster.Set(rename with { Progress = rename.Progress with { Phase = OperationPhase.Done, Error = DeployResult.Missed("x") } });
+        var missed = new OperationReason(ReasonCode.Incomplete, "x does not have the new file");
+        _cluster.Set(rename with { Progress = rename.Progress with { Phase = OperationPhase.Done, Error = missed } });
 
         Assert.NotNull(Renames.WhyUnfinished([old.Name], _cluster.Registry));
     }

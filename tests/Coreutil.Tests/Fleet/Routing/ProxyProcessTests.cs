@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Ingress.Proxies;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Shared.Fleet;
 using static Coreutil.Tests.Proxy.ProxyBench;
 

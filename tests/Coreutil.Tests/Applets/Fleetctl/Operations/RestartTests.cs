@@ -1,6 +1,6 @@
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet.Simulation;
-using Coreutil.Tests.Fleet.Simulation.Apps;
+using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Operations;
