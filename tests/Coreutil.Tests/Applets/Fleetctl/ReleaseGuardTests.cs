@@ -44,7 +44,8 @@ public sealed class ReleaseGuardTests
     {
         Assert.Equal(0, await TypeAsync(fields, "destroy --no-block a b"));
 
-        Assert.Equal([Question, "DELETE units/a.service", "DELETE units/b.service"], _requests.Where(IsQuestionOrChange));
+        string[] expected = [Question, "POST x-queue/cancel", "DELETE units/a.service", "DELETE units/b.service"];
+        Assert.Equal(expected, _requests.Where(IsQuestionOrChange));
     }
 
     [Theory]

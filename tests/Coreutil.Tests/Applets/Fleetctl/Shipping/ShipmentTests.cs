@@ -248,7 +248,7 @@ public sealed class ShipmentTests : IDisposable
         Write("app/web");
 
         Assert.Empty(XFleetWarnings.Find("a.service", UnitWith("./app dir=%p").Serialise()));
-        Assert.Contains("only fleetctl", UnitText.FromOptions("a.service", UnitWith("./app").Options).Refusal, StringComparison.Ordinal);
+        Assert.Matches("only coreutil's fleetctl", UnitText.FromOptions("a.service", UnitWith("./app").Options).Refusal);
         Assert.True(new StoredUnit("", UnitWith(Pack("./app")).Serialise()).NeedsNewerFleetd);
     }
 
