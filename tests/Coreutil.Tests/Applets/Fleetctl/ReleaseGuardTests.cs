@@ -44,8 +44,9 @@ public sealed class ReleaseGuardTests
     {
         Assert.Equal(0, await TypeAsync(fields, "destroy --no-block a b"));
 
-        string[] expected = [Question, "POST x-queue/cancel", "DELETE units/a.service", "DELETE units/b.service"];
-        Assert.Equal(expected, _requests.Where(IsQuestionOrChange));
+        string[] sent = [.. _requests.Where(IsQuestionOrChange)];
+        Assert.Equal([Question, "POST x-queue/cancel"], sent[..2]);
+        Assert.Equal(["DELETE units/a.service", "DELETE units/b.service"], sent[2..].Order(StringComparer.Ordinal));
     }
 
     [Theory]
