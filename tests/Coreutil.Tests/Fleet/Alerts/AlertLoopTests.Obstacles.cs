@@ -26,7 +26,7 @@ public sealed partial class AlertLoopTests
     {
         _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.AlertLedger, """{"fired":[],"pending":[]}""", new(), cancel));
 
-        _alarm = "the store is full";
+        _alarm = "NOSPACE";
         _fleet.Until(() => _receiver.Entries.Count > 0, step: 2);
 
         Assert.Equal("EtcdHasAlarm", Assert.Single(_fleet.Registry.Alerts.Firing).Name);
@@ -84,7 +84,7 @@ public sealed partial class AlertLoopTests
     [Fact]
     public void The_late_failure_of_a_replaced_receiver_is_not_blamed_on_the_new_one()
     {
-        (_receiver.Status, _alarm) = (null, "the store is full");
+        (_receiver.Status, _alarm) = (null, "NOSPACE");
         _fleet.Until(() => _receiver.Attempts.Count > 0, step: 2);
 
         _receiver.Status = HttpStatusCode.NoContent;

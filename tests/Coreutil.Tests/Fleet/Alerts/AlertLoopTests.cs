@@ -273,7 +273,7 @@ public sealed partial class AlertLoopTests : IDisposable
     public void A_store_that_refuses_the_ledger_is_reported_once()
     {
         _fleet.Store.FailingKey = (_fleet.Paths.AlertLedger, new EtcdUnavailableException(["full"]));
-        _alarm = "the store is full";
+        _alarm = "NOSPACE";
         _fleet.Pass(200);
 
         Assert.Equal(["firing EtcdHasAlarm store_full"], _receiver.Entries);

@@ -68,7 +68,7 @@ public sealed partial class AlertRulesTests
         Put(_machine with { IsEngineDisabled = true });
         Assert.Empty(AlertRules.Current(_snapshot, etcd: null));
 
-        Put(Fleets.Machine("m2"));
+        Put(Fleets.Machine("m2") with { IsNative = true });
         Assert.Empty(AlertRules.Current(_snapshot with { AlertSetting = new("pager", _now) }, etcd: null));
     }
 

@@ -13,7 +13,8 @@ namespace Coreutil.Tests.Fleet.Alerts;
 public sealed partial class AlertRulesTests
 {
     private static readonly UnitState _running = new("loaded", "active", "running");
-    private readonly MachineState _machine = Fleets.Machine("m1") with { IsMember = true, Ingress = new(80, 443, HasAcme: true) };
+    private readonly MachineState _machine =
+        Fleets.Machine("m1") with { IsNative = true, IsMember = true, Ingress = new(80, 443, HasAcme: true) };
     private RestartHistory _restarts = new();
     private RegistrySnapshot _snapshot = RegistrySnapshot.Empty;
     private DateTimeOffset _now = DateTimeOffset.UnixEpoch;

@@ -56,7 +56,7 @@ public sealed class PrivatePortRulesTests
     [InlineData("fd00::1", false, false)]
     public void Deploy_and_check_warn_of_open_ports_on_a_public_address(string address, bool isOn, bool warns)
     {
-        var facts = FactsOf(new() { Id = "a", PublicIp = address, HasPrivatePorts = isOn, PortFilter = new(Applied: _on.Mark) });
+        var facts = FactsOf(Native with { PublicIp = address, HasPrivatePorts = isOn, PortFilter = new(Applied: _on.Mark) });
         var job = Job.Planned("db.service", new(UnitText.HashOf(_database), _database), TargetState.Launched);
 
         var verdict = AdmissionRules.Judge(new(facts.Registry, [job]) { Kind = ProposalKind.Deployment });
@@ -95,7 +95,7 @@ public sealed class PrivatePortRulesTests
     [InlineData("-p ${PORT}:5432", "auto", true, false)]
     public void A_port_that_only_the_running_container_tells_is_named(string flags, string port, bool isOn, bool warns)
     {
-        var facts = FactsOf(new() { Id = "a", PublicIp = "10.0.0.1", HasPrivatePorts = isOn, PortFilter = new(Applied: _on.Mark) });
+        var facts = FactsOf(Native with { PublicIp = "10.0.0.1", HasPrivatePorts = isOn, PortFilter = new(Applied: _on.Mark) });
         string text = $"[Service]\nExecStart=/usr/bin/docker run --name db {flags} pg\n[X-Fleet]\nPort={port}\n";
         var job = Job.Planned("db.service", new(UnitText.HashOf(text), text), TargetState.Launched);
         var later = facts with { Registry = facts.Registry with { Jobs = facts.Registry.Jobs.Add(job.Name, job) } };
@@ -141,6 +141,8 @@ public sealed class PrivatePortRulesTests
     [InlineData(false, "eth0")]
     public void A_bridge_to_other_hosts_is_none_of_containers(bool expected, string name, params string[] links) =>
         Assert.Equal(expected, ContainerBridges.Is(name, links));
+
+    private static MachineState Native => Fleets.Machine("a") with { IsNative = true };
 
     private static ClusterFacts FactsOf(MachineState machine) => new(
         new([new(machine.Id, machine.PublicIp, 2379, "")], isClosed: true) { PrivatePorts = machine.HasPrivatePorts ? _on : null },

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Metrics;
-using Coreutil.Etcd.Server.Membership;
+using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Overview;
@@ -106,14 +106,13 @@ public sealed class ClusterMetricsTests
     }
 
     [Theory]
-    [InlineData("a", "b")]
-    [InlineData("a", "b", "b")]
-    public void Both_reports_of_different_data_raise_the_alarm(params string[] checksums)
+    [InlineData("its data differs", HealthReport.DataDiffers)]
+    [InlineData("CORRUPT", null)]
+    public void A_code_or_the_word_of_upstream_raises_the_alarm(string detail, string? codes)
     {
-        string detail = CorruptionCheck.Difference([.. checksums.Select((checksum, index) => ($"m{index}", checksum))])!;
         var text = new PrometheusText();
 
-        MemberMetrics.Write(text, EtcdHealth.Of([new("1", "m1", "h", "", MemberRow.Healthy, detail)]));
+        MemberMetrics.Write(text, EtcdHealth.Of([new("1", "m1", "h", "", MemberRow.Healthy, detail) { Codes = codes }]));
 
         Assert.Equal(
             [

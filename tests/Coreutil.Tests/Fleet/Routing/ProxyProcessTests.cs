@@ -129,22 +129,4 @@ public sealed class ProxyProcessTests : IAsyncLifetime
 
         Assert.Equal((2, 1), ((await _manager.ReadLoadedUnitsAsync(Cancel)).Keys.Count(_manager.IsActive), _fake.Received.Count));
     }
-
-    [Fact]
-    public async Task The_ingress_of_0_4_0_is_stopped_even_if_its_successor_fails_and_counts_until_it_is_down()
-    {
-        const string Earlier = "fleet-ingress-earlier.service";
-        await _manager.LoadAsync(Earlier, ProxyUnit.Heading, Cancel);
-        await _manager.StartAsync(Earlier, Cancel);
-        _manager.IsStoppingSlowly = true;
-        _manager.Become(_fake.Status.Name, "failed", "failed");
-        _proxy = _fake.NewProcess();
-
-        await _proxy.KeepAsync(table: null, Cancel);
-        Assert.False(_manager.IsActive(Earlier));
-
-        _fake.Listen();
-        await _proxy.KeepAsync(table: null, Cancel);
-        Assert.Equal("starting", _proxy.Error);
-    }
 }

@@ -19,6 +19,11 @@ public sealed class DataRecordTests : IDisposable
     [Fact]
     public void No_unit_starts_before_its_record_is_written()
     {
+        // Another machine must lead, because the agent of a new leader that writes no assignment follows the registry after 15s.
+        _fleet.Do(_fleet.Machines[0].Kill);
+        _fleet.Pass(40);
+        _fleet.Do(_fleet.Machines[0].Start);
+        _fleet.Pass(15);
         _fleet.Store.FailingKey = (_fleet.Paths.Data(new(DataKind.StateDirectory, "db")), new EtcdUnavailableException(["timeout"]));
         _fleet.Start(Service("Sticky=true"), "db");
         _fleet.RestartAll();
