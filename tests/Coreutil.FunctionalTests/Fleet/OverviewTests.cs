@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Coreutil.Core.CommandLine;
 
 namespace Coreutil.FunctionalTests.Fleet;
 
@@ -178,11 +177,12 @@ public sealed partial class OverviewTests : IAsyncLifetime
         await browser.OpenAsync($"http://localhost:{cluster[0].Port}/");
         await browser.UntilAsync("#events", "leads the cluster");
         using var http = new HttpClient();
+        string version = typeof(OverviewTests).Assembly.GetName().Version!.ToString(3);
         await Parallel.ForAsync(1, 1000, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (number, _) =>
         {
             await SetAsync($"machines/{Id(number)}/object", $$"""
                 {"PublicIP":"10.0.{{number / 250}}.{{(number % 250) + 1}}","Metadata":{"rack":"r{{number / 40}}"},
-                 "x-instance":"1","x-version":"{{ProgramVersion.Current}}","x-hostname":"node{{number}}"}
+                 "x-instance":"1","x-version":"{{version}}","x-hostname":"node{{number}}"}
                 """);
             await PublishAsync(number, "active", "running");
         });

@@ -141,6 +141,7 @@ public sealed class CheckTests : IAsyncDisposable
     {
         var machine = Fleets.Machine("a") with
         {
+            IsNative = true,
             PortFilter = new(Error: kind == "broken" ? "no nft" : null),
             LeavesWith = kind == "ending" ? [] : null,
         };

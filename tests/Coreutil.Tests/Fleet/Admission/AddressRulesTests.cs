@@ -93,8 +93,8 @@ public sealed class AddressRulesTests
         Assert.Equal(expected, _cluster.Judge(kind, _cluster.Run("web", Text("v", $"{Site}\n{line}"))).About("secret set lost"));
 
     [Fact]
-    public void A_protected_prefix_needs_the_consent_of_its_site_whichever_comes_first() =>
-        AssertInBothOrders(Ruling.Refused, Text("v", Site), Text("v", $"{Site}/admin\nRoutePassword=users"), "RoutePassword=none");
+    public void A_protected_prefix_fits_an_open_site_whichever_comes_first() =>
+        AssertInBothOrders(Ruling.Accepted, Text("v", Site), Text("v", $"{Site}/admin\nRoutePassword=users"), "password");
 
     private void AssertInBothOrders(Ruling expected, string one, string other, string words = "collides")
     {

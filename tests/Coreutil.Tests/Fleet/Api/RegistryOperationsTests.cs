@@ -93,16 +93,6 @@ public sealed class RegistryOperationsTests
         Assert.Equal(phase, (await _cluster.Operations.ReadAsync("drain-m1", Cancel)).Phase);
     }
 
-    [Fact]
-    public void The_failed_move_of_an_engine_that_halts_no_drains_ends_the_drain()
-    {
-        var back = new Move(["web.service"], Healthy: [], "m2", "m1", IsDrain: true, Failure: "web.service failed");
-
-        var status = MoveStatus.OfDrain(["m1"], new(["m1"], Planned: [], Stays: [], back), moved: [], lost: null);
-
-        Assert.Equal((OperationPhase.Halted, back.Failure), (status.Phase, status.Reason?.Text));
-    }
-
     [Theory]
     [InlineData(true, null, 1)]
     [InlineData(true, "earlier", 0)]

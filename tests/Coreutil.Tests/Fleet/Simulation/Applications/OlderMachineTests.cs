@@ -5,7 +5,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
 
-// docs/reference/compatibility.md: machines and engines that would ignore the settings of a unit.
+// docs/guides/from-fleet.md, "While both run", and docs/reference/compatibility.md, "Releases in one cluster".
 public sealed class OlderMachineTests : IDisposable
 {
     private readonly ScriptedFleet _fleet = new();

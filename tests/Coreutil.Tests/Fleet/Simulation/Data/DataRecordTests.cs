@@ -19,14 +19,16 @@ public sealed class DataRecordTests : IDisposable
     [Fact]
     public void No_unit_starts_before_its_record_is_written()
     {
-        // Another machine must lead, because the agent of a new leader that writes no assignment follows the registry after 15s.
+        // The agent of m1 keeps running while the leader changes. A new agent follows the registry if no assignment comes for 15s.
         _fleet.Do(_fleet.Machines[0].Kill);
         _fleet.Pass(40);
         _fleet.Do(_fleet.Machines[0].Start);
         _fleet.Pass(15);
         _fleet.Store.FailingKey = (_fleet.Paths.Data(new(DataKind.StateDirectory, "db")), new EtcdUnavailableException(["timeout"]));
         _fleet.Start(Service("Sticky=true"), "db");
-        _fleet.RestartAll();
+        _fleet.RestartFleetd(_fleet.Machines[1]);
+        _fleet.RestartFleetd(_fleet.Machines[2]);
+        _fleet.Pass(40);
         Assert.Empty(_fleet.Runs);
 
         _fleet.Store.FailingKey = null;

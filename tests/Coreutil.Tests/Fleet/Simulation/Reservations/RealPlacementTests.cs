@@ -7,7 +7,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Reservations;
 
-// docs/guides/upgrade.md: the files and commands of 0.4.0 work as they did.
+// docs/reference/reservations.md
 public sealed class RealPlacementTests : IDisposable
 {
     private const string Timer = "[Timer]\nOnCalendar=2099-01-01\n";
