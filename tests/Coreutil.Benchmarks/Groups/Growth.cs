@@ -17,21 +17,4 @@ internal static class Growth
             bench.Record(etcdctl, "private memory of etcdctl watch", watch.Usage.PrivateBytes / 1e6, "MB");
         }
     }
-
-    public static void MeasureEtcd(Bench bench)
-    {
-        // Two rounds of one program differ by more than two releases do.
-        Contender[] etcds = [Contender.Ours("etcd"), new("latest release", Role.Peer, Contender.Release, "etcd")];
-        foreach (var etcd in Enumerable.Range(0, bench.Scale.Rounds).SelectMany(_ => bench.Turns(etcds)))
-        {
-            using (var cluster = new Cluster(bench, etcd))
-            {
-                var requests = new Requests(bench, etcd, cluster, bench.Scale.ClusterSeconds);
-                requests.Put("v2: PUT, 64 connections", cluster.Leader, 64);
-                requests.Get("v2: quorum GET, 64 connections", "?quorum=true");
-            }
-
-            V3.With(bench, etcd with { Command = [.. etcd.Command, "--enable-v3"] }, members: 1, v3 => v3.MeasureCalls("alone"));
-        }
-    }
 }

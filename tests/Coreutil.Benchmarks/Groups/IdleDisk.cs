@@ -12,23 +12,19 @@ internal static class IdleDisk
     public static void Measure(Bench bench)
     {
         Sandbox.SkipWithoutRoot();
-        Contender[] programs = [new("coreutil", Role.Ours, Bench.Binary), new("latest release", Role.Peer, Contender.Release)];
-        foreach (var program in bench.Turns(programs, mostRounds: 1))
+        string image = bench.NewPath("image");
+        string directory = Directory.CreateDirectory(bench.NewPath("disk")).FullName;
+        bench.Run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", image, "2G");
+        bench.Run("mount", "-o", "loop", image, directory);
+        try
         {
-            string image = bench.NewPath("image");
-            string directory = Directory.CreateDirectory(bench.NewPath("disk")).FullName;
-            bench.Run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", image, "2G");
-            bench.Run("mount", "-o", "loop", image, directory);
-            try
-            {
-                MeasureTurn(bench, program, directory, units: bench.Scale.AnnouncedUnits[0]);
-            }
-            finally
-            {
-                // The commands of the bench do not run after Ctrl-C.
-                using var unmount = Process.Start("umount", ["--lazy", directory]);
-                unmount.WaitForExit();
-            }
+            MeasureTurn(bench, new("coreutil", Role.Ours, Bench.Binary), directory, units: bench.Scale.AnnouncedUnits[0]);
+        }
+        finally
+        {
+            // The commands of the bench do not run after Ctrl-C.
+            using var unmount = Process.Start("umount", ["--lazy", directory]);
+            unmount.WaitForExit();
         }
     }
 

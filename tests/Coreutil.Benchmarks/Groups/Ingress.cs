@@ -43,20 +43,6 @@ internal sealed class Ingress(Bench bench, Contender program)
         }
     }
 
-    public static void MeasureGrowth(Bench bench)
-    {
-        int port = FreePorts.Next();
-        using var backend = StartBackend(bench, port);
-        Contender[] programs = [Contender.Ours("proxy"), new("latest release", Role.Peer, Contender.Release, "proxy")];
-        foreach (var program in Enumerable.Range(0, bench.Scale.Rounds).SelectMany(_ => bench.Turns(programs)))
-        {
-            using var proxy = new ReverseProxy(bench, program with { Role = Role.Ours }, port);
-            var ingress = new Ingress(bench, program);
-            bench.Record(program, "ingress: small answers, HTTP/2", ingress.Load(proxy.Url, host: 0).Rate, "/s");
-            bench.Record(program, "ingress: small answers, HTTP/1.1", ingress.Load(proxy.Url, host: 0, "--h1").Rate, "/s");
-        }
-    }
-
     /// <summary>The page is the start of the reference, because a repeated text would compress too easily.</summary>
     private static Child StartBackend(Bench bench, int port)
     {

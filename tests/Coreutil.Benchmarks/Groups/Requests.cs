@@ -45,7 +45,7 @@ internal sealed class Requests(Bench bench, Contender etcd, Cluster cluster, int
         }
     }
 
-    public void Put(string row, Member member, int connections)
+    private void Put(string row, Member member, int connections)
     {
         long Writes() => (long)JsonNode.Parse(member.Get("/v2/stats/store"))!["setsSuccess"]!;
 
@@ -54,7 +54,7 @@ internal sealed class Requests(Bench bench, Contender etcd, Cluster cluster, int
         bench.Until($"{load.Requests} acknowledged writes in the store's statistics", member.Process, () => Writes() - before >= load.Requests);
     }
 
-    public void Get(string row, string query)
+    private void Get(string row, string query)
     {
         string path = $"{Keys}/2{query}";
         string? value = (string?)JsonNode.Parse(cluster.Leader.Get(path))!["node"]!["value"];

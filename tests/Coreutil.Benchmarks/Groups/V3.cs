@@ -46,7 +46,7 @@ internal sealed class V3(Bench bench, Contender etcd, Cluster cluster) : IDispos
 
     public void Dispose() => _client.Dispose();
 
-    public static void With(Bench bench, Contender etcd, int members, Action<V3> measure)
+    private static void With(Bench bench, Contender etcd, int members, Action<V3> measure)
     {
         using var cluster = new Cluster(bench, etcd, members);
         using var v3 = new V3(bench, etcd, cluster);
@@ -55,7 +55,7 @@ internal sealed class V3(Bench bench, Contender etcd, Cluster cluster) : IDispos
 
     private long Version() => _client.GetAsync(Key).GetAwaiter().GetResult()?.Version ?? 0;
 
-    public void MeasureCalls(string members)
+    private void MeasureCalls(string members)
     {
         var put = V3Client.Put(Key, new string('v', ValueBytes));
         var exists = new Compare { Key = V3Client.Bytes(Key), Result = Compare.Types.CompareResult.Greater, Version = 0 };
