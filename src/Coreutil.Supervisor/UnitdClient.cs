@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using Coreutil.Core.Files;
+using Coreutil.Core.Tasks;
 using Coreutil.Supervisor.Exec;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Processes;
@@ -198,8 +199,7 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
 
     public async Task WaitForChangeAsync(TimeSpan atMost, CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(atMost);
+        using var limit = new Deadline(atMost, TimeProvider.System, cancel);
         try
         {
             _generation = (await CallAsync(new UnitdRequest { Verb = "wait", Generation = _generation }, limit.Token)).Generation;

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
 using Coreutil.Fleet.Hosts;
 
@@ -54,8 +55,7 @@ internal static class HostProbe
 
     private static async Task<PortState> AskAsync(Uri url, TimeSpan patience, CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(patience);
+        using var limit = new Deadline(patience, TimeProvider.System, cancel);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {

@@ -137,12 +137,11 @@ public sealed partial class InvitationSocket : IAsyncDisposable
     /// <summary>A silent client must not hold up the others.</summary>
     private async Task<bool> AsksForWorkerAsync(Socket client, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_retry, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var deadline = new Deadline(_retry, _time, cancel);
         using var reader = new StreamReader(new NetworkStream(client, ownsSocket: false));
         try
         {
-            return await reader.ReadLineAsync(either.Token) == ForWorker;
+            return await reader.ReadLineAsync(deadline.Token) == ForWorker;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

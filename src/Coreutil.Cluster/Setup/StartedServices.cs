@@ -1,6 +1,7 @@
 using System.Net;
 using Coreutil.CloudInit;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
@@ -94,8 +95,7 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
     public async Task WaitUntilListedAsync(CancellationToken cancel)
     {
         using var fleet = new FleetApiClient(fleetSocket);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_timeout);
+        using var limit = new Deadline(_timeout, TimeProvider.System, cancel);
         string cause = "the machine is not in its list";
         for (; ; )
         {

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
+using Coreutil.Core.Tasks;
 
 namespace Coreutil.Confd.Backends;
 
@@ -17,13 +18,12 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
 
     public async Task<IReadOnlyList<KeyValuePair<string, string>>> GetValuesAsync(KeyRequest request, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_patience, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var limit = new Deadline(_patience, time, cancel);
         try
         {
             using var connection = await nodes.ConnectAsync(limit.Token);
             // Extend the time limit with each answer, so that only a silent server is given up, regardless of the number of keys.
-            connection.Heard = () => late.CancelAfter(_patience);
+            connection.Heard = () => limit.Restart();
             var keys = new RedisKeys(connection, separator);
             var pairs = new List<KeyValuePair<string, string>>();
             foreach (string key in request.Keys)
@@ -97,8 +97,7 @@ internal sealed class RedisBackend(RedisNodes nodes, string separator, TimeProvi
     private async Task<(RedisConnection? Connection, string? Failure, bool IsRefused, bool IsLoginRefused)> TrySubscribeAsync(
         CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_patience, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var limit = new Deadline(_patience, time, cancel);
         RedisConnection? connection = null;
         try
         {

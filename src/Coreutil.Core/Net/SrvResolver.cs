@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Coreutil.Core.Tasks;
 
 namespace Coreutil.Core.Net;
 
@@ -66,8 +67,7 @@ public sealed class SrvResolver(ImmutableArray<IPEndPoint> servers, TimeProvider
 
     private async Task<DnsAnswer> AskAsync(IPEndPoint server, string name, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_patience, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var limit = new Deadline(_patience, time, cancel);
         ushort id = BinaryPrimitives.ReadUInt16LittleEndian(RandomNumberGenerator.GetBytes(2));
         byte[] query = DnsMessage.Query(id, name);
         var answer = await AskByUdpAsync(server, query, id, limit.Token);

@@ -1,4 +1,5 @@
 using Coreutil.Core.Go;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client.Grpc;
 using Coreutil.Etcd.Rpc;
 
@@ -42,11 +43,10 @@ internal static class LaterChanges
         bool hasReadAll = false;
         var request = ByteRange.All.ToWatch(source.Revision + 1);
         request.PrevKv = true;
-        using var late = new CancellationTokenSource(_patience, source.Client.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var deadline = new Deadline(_patience, source.Client.Time, cancel);
 
         // The revisions are reported even if their history cannot be read.
-        await RpcWatch.RunAsync(source.Client, request, TakeAsync, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await RpcWatch.RunAsync(source.Client, request, TakeAsync, deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return hasReadAll && writes.Count == 0 ? null : writes;
 
         Task<bool> TakeAsync(WatchResponse message)

@@ -84,11 +84,10 @@ internal sealed class EndpointCheck(IKeysApi keys, EndpointChoice endpoints, Tim
         for (int attempt = 0; attempt < endpoints.Count; attempt++)
         {
             var endpoint = endpoints.Current;
-            using var late = new CancellationTokenSource(_patience, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+            using var deadline = new Deadline(_patience, time, cancel);
             try
             {
-                ulong index = await key.ReadIndexAsync(keys, new(IsQuorum: true, Patience: _patience * 2), either.Token);
+                ulong index = await key.ReadIndexAsync(keys, new(IsQuorum: true, Patience: _patience * 2), deadline.Token);
                 OnConfirmed(endpoint);
                 return index;
             }

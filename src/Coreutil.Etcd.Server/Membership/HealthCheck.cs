@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Peers;
@@ -111,8 +112,7 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
 
     private async Task<bool> IsConfirmedAsync(CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(patience);
+        using var limit = new Deadline(patience, TimeProvider.System, cancel);
         try
         {
             return await member.Store.ReadIndexAsync(limit.Token) is null;

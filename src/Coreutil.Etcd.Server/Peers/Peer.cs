@@ -4,6 +4,7 @@ using System.Collections.Immutable;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Raft;
@@ -112,13 +113,12 @@ internal sealed partial class Peer : IAsyncDisposable
             return null;
         }
 
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        patience.CancelAfter(_context.ReadPatience);
+        using var deadline = new Deadline(_context.ReadPatience, TimeProvider.System, cancel);
         try
         {
             using var request = PeerHeaders.Request(method, url + path, _context.Cluster, _context.Self, Id);
-            using var reply = await _context.Http.SendAsync(request, patience.Token);
-            return reply.StatusCode == HttpStatusCode.OK ? await reply.Content.ReadAsStringAsync(patience.Token) : null;
+            using var reply = await _context.Http.SendAsync(request, deadline.Token);
+            return reply.StatusCode == HttpStatusCode.OK ? await reply.Content.ReadAsStringAsync(deadline.Token) : null;
         }
         catch (Exception failure) when (!cancel.IsCancellationRequested && failure is HttpRequestException or IOException or OperationCanceledException)
         {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Raft;
 using Microsoft.Extensions.Logging;
@@ -33,14 +34,13 @@ internal sealed partial class SnapshotSender(PeerContext context, Func<LogPositi
     {
         bool isDelivered = false;
         long started = context.Time.GetTimestamp();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        limit.CancelAfter(_patience);
+        using var limit = new Deadline(_patience, TimeProvider.System, _stopping.Token);
         try
         {
             string url = peer.Urls.FirstOrDefault() ?? throw new IOException("it has no peer URL");
             await using var file = new FileStream(pathOf(message.Snapshot.Position), FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
             using var request = PeerHeaders.Request(HttpMethod.Post, url + PeerHeaders.SnapshotPath, context.Cluster, context.Self, peer.Id);
-            request.Content = new SnapshotContent(message, file, () => limit.CancelAfter(_patience));
+            request.Content = new SnapshotContent(message, file, () => limit.Restart());
             using var reply = await context.Http.SendAsync(request, limit.Token);
             isDelivered = reply.StatusCode == HttpStatusCode.NoContent;
             if (isDelivered)

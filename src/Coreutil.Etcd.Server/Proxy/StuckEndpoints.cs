@@ -1,3 +1,4 @@
+using Coreutil.Core.Tasks;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Etcd.Server.Proxy;
@@ -84,12 +85,11 @@ internal sealed partial class StuckEndpoints(HttpMessageInvoker http, TimeProvid
     /// <summary>A server without the path, or with a password on it, has at least answered.</summary>
     private async Task<bool> IsHealthyAsync(string endpoint, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var deadline = new Deadline(Patience, time, cancel);
         try
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, $"{endpoint.TrimEnd('/')}/health");
-            using var answer = await http.SendAsync(request, either.Token);
+            using var answer = await http.SendAsync(request, deadline.Token);
             return (int)answer.StatusCode < 500;
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)

@@ -295,12 +295,11 @@ public sealed class UnitHealth(
     /// </summary>
     private async Task<TimeSpan> WithdrawAsync(string name, string key, TimeSpan delay, CancellationToken cancel)
     {
-        using var limit = new CancellationTokenSource(LongestRemoval, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, limit.Token);
+        using var deadline = new Deadline(LongestRemoval, time, cancel);
         try
         {
-            using var turn = await _turns.TakeAsync(either.Token);
-            var rest = delay - time.GetElapsedTime(await announcements.RemoveAsync(name, key, either.Token) ?? _begun);
+            using var turn = await _turns.TakeAsync(deadline.Token);
+            var rest = delay - time.GetElapsedTime(await announcements.RemoveAsync(name, key, deadline.Token) ?? _begun);
             return rest < TimeSpan.Zero || _isDown.GetValueOrDefault(name) ? TimeSpan.Zero : rest;
         }
         catch (Exception failure) when (ExpectedFailure.Is(failure) || (failure is OperationCanceledException && !cancel.IsCancellationRequested))

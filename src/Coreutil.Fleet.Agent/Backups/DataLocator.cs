@@ -1,4 +1,5 @@
 using Coreutil.Core.Files;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Backups.Work;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
@@ -54,15 +55,14 @@ internal sealed class DataLocator(Func<EngineClient> useEngine, LastingVolumes? 
     /// <inheritdoc cref="IDataWorker.LookAsync"/>
     public async Task<PlaceSight?> LookAsync(DataPlace place, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_lookTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        var limit = either.Token;
+        using var deadline = new Deadline(_lookTimeout, time, cancel);
+        var limit = deadline.Token;
         try
         {
             // A network file system can block for ever.
             return await Task.Run(ReadAsync, limit).WaitAsync(limit);
         }
-        catch (Exception failure) when (ExpectedFailure.Is(failure) || late.IsCancellationRequested)
+        catch (Exception failure) when (ExpectedFailure.Is(failure) || deadline.HasPassed)
         {
             return null;
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Core.Tasks;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Docker.DotNet.NativeHttp;
@@ -277,8 +278,7 @@ internal sealed class DockerContainers : IDisposable
     /// <exception cref="TimeoutException">Docker did not answer in time.</exception>
     private async Task WithinPatienceAsync(Func<CancellationToken, Task> ask, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_patience, _time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var limit = new Deadline(_patience, _time, cancel);
         try
         {
             await ask(limit.Token);

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs.Routes;
 
 namespace Coreutil.Fleet.Health;
@@ -89,8 +90,7 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
             request.Headers.Add("X-Real-IP", target.Url.IdnHost);
         }
 
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(target.Timeout);
+        using var limit = new Deadline(target.Timeout, TimeProvider.System, cancel);
         using var response = await _http.SendAsync(request, limit.Token);
         return (int)response.StatusCode;
     }

@@ -1,4 +1,5 @@
 using System.Text;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Settings;
 
@@ -63,19 +64,18 @@ public sealed class Webhook(TimeProvider time)
             request.Headers.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(pair))));
         }
 
-        using var late = new CancellationTokenSource(_timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var deadline = new Deadline(_timeout, time, cancel);
         using var client = new HttpMessageInvoker(Connect());
         try
         {
-            using var response = await client.SendAsync(request, either.Token);
+            using var response = await client.SendAsync(request, deadline.Token);
             if (!response.IsSuccessStatusCode)
             {
                 return $"{name} returns the HTTP status {(int)response.StatusCode}";
             }
 
             bool isUnknown = response.Content.Headers.ContentLength == UnknownCheck.Length
-                && Ascii.Equals(await response.Content.ReadAsByteArrayAsync(either.Token), UnknownCheck);
+                && Ascii.Equals(await response.Content.ReadAsByteArrayAsync(deadline.Token), UnknownCheck);
             return isUnknown ? $"{name} names a check that its monitor does not know" : null;
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)

@@ -286,9 +286,8 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
 
     private async Task WaitUntilAsync(Func<bool> isReached, TimeSpan atMost, CancellationToken cancel)
     {
-        using var limit = new CancellationTokenSource(atMost, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancel, limit.Token);
-        while (!limit.IsCancellationRequested)
+        using var deadline = new Deadline(atMost, time, cancel);
+        while (!deadline.HasPassed)
         {
             Task advanced;
             lock (_lock)
@@ -301,7 +300,7 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
                 advanced = _advanced.Task;
             }
 
-            await advanced.WaitAsync(either.Token).EndAsync();
+            await advanced.WaitAsync(deadline.Token).EndAsync();
             cancel.ThrowIfCancellationRequested();
         }
     }

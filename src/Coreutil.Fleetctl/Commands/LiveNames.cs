@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
@@ -19,12 +20,11 @@ internal static class LiveNames
         command.Hidden = true;
         command.SetAction(async (parsed, cancel) =>
         {
-            using var late = new CancellationTokenSource(_timeout, session.Context.Time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+            using var deadline = new Deadline(_timeout, session.Context.Time, cancel);
             var typed = new TypedLine(parsed.GetRequiredValue(line), parsed.RootCommandResult.Command);
             if (typed.FindKind() != NameKind.None)
             {
-                var (output, limit) = (session.Context.Out, either.Token);
+                var (output, limit) = (session.Context.Out, deadline.Token);
                 await session.RunAsync(typed.Parsed, api => PrintAsync(api, typed, output, limit), message => message, limit);
             }
 

@@ -1,3 +1,4 @@
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 
 namespace Coreutil.Fleetctl.Following;
@@ -12,11 +13,10 @@ internal static class Observation
     /// <exception cref="FleetApiException">The request failed, broke off or took too long.</exception>
     public static async Task<T> AskAsync<T>(Func<CancellationToken, Task<T>> ask, TimeProvider time, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var deadline = new Deadline(Patience, time, cancel);
         try
         {
-            return await ask(either.Token);
+            return await ask(deadline.Token);
         }
         catch (Exception failure) when (failure is not FleetApiException && Describe(failure) is { } cause)
         {

@@ -69,9 +69,8 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
         await _openers.WaitAsync(cancel);
         try
         {
-            using var late = new CancellationTokenSource(_openTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-            return await open(either.Token);
+            using var deadline = new Deadline(_openTimeout, time, cancel);
+            return await open(deadline.Token);
         }
         catch (OperationCanceledException late) when (!cancel.IsCancellationRequested)
         {

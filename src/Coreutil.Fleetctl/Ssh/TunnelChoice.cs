@@ -1,4 +1,5 @@
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 
 namespace Coreutil.Fleetctl.Ssh;
@@ -52,8 +53,7 @@ internal sealed class TunnelChoice(SshClient ssh, AppletContext context, double 
     private async Task AskAsync(IFleetApi api, CancellationToken cancel)
     {
         var login = context.IsInputTerminal ? _typing : TimeSpan.FromSeconds(ssh.Settings.TimeoutSeconds);
-        using var late = new CancellationTokenSource(login + TimeSpan.FromSeconds(requestSeconds), context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        await api.ListMachinesAsync(either.Token);
+        using var deadline = new Deadline(login + TimeSpan.FromSeconds(requestSeconds), context.Time, cancel);
+        await api.ListMachinesAsync(deadline.Token);
     }
 }

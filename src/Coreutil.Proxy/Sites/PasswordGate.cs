@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
+using Coreutil.Core.Tasks;
 using Coreutil.Http;
 using Microsoft.AspNetCore.Http;
 
@@ -63,11 +64,10 @@ internal sealed class PasswordGate(TimeProvider time)
             return false;
         }
 
-        using var late = new CancellationTokenSource(_timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, http.RequestAborted);
+        using var deadline = new Deadline(_timeout, time, http.RequestAborted);
         foreach (var users in lists)
         {
-            if (!await users.AcceptsAsync(user, password, source, _hashes, either.Token))
+            if (!await users.AcceptsAsync(user, password, source, _hashes, deadline.Token))
             {
                 return false;
             }

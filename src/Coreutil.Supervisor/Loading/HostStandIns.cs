@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Core.Tasks;
 
 namespace Coreutil.Supervisor.Loading;
 
@@ -42,8 +43,7 @@ public sealed class HostStandIns(IPEndPoint etcd, string dockerSocket = "/var/ru
             return true;
         }
 
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_patience);
+        using var limit = new Deadline(_patience, TimeProvider.System, cancel);
         using var socket = endpoint is IPEndPoint
             ? new Socket(SocketType.Stream, ProtocolType.Tcp)
             : new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Tasks;
 using Tmds.DBus.Protocol;
 
 namespace Coreutil.Units.Systemd;
@@ -87,8 +88,7 @@ public sealed class SystemdBus(ImmutableArray<SystemdSocket> sockets, Action<Mes
         long begin = time.GetTimestamp();
         for (; ; )
         {
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            limit.CancelAfter(_callLimit);
+            using var limit = new Deadline(_callLimit, TimeProvider.System, cancel);
             try
             {
                 var (connection, isBus) = await ConnectAsync(limit.Token);

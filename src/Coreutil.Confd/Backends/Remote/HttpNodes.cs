@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Net;
+using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 
 namespace Coreutil.Confd.Backends.Remote;
@@ -88,8 +89,7 @@ internal sealed class HttpNodes(string store, EtcdClientOptions options, TimePro
         int number, Func<string, HttpRequestMessage> create, TimeSpan timeout, CancellationToken cancel)
     {
         using var request = create(EtcdHttpClient.BaseOf(options.Endpoints[number]));
-        using var late = new CancellationTokenSource(timeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var limit = new Deadline(timeout, time, cancel);
         try
         {
             using var reply = await _clients[number].SendAsync(request, limit.Token);

@@ -1,4 +1,5 @@
 using Coreutil.Core.Go;
+using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs.Backups;
 
 namespace Coreutil.Fleet.Backups.Work;
@@ -42,14 +43,13 @@ internal sealed class PausedCopy(
 
     private async Task<TimeSpan> PauseAsync(Func<FileTools, Task> work)
     {
-        using var limit = new CancellationTokenSource(order.Groups.Length > 0 ? order.Task.Pause : Timeout.InfiniteTimeSpan, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancel);
+        using var deadline = new Deadline(order.Groups.Length > 0 ? order.Task.Pause : Timeout.InfiniteTimeSpan, time, cancel);
         var freezer = new Freezer(folder.FrozenFile);
         long begun = time.GetTimestamp();
         try
         {
-            await freezer.FreezeAsync(order.Groups, time, either.Token);
-            await work(new(time, either.Token));
+            await freezer.FreezeAsync(order.Groups, time, deadline.Token);
+            await work(new(time, deadline.Token));
             return order.Groups.All(Freezer.IsFrozen)
                 ? time.GetElapsedTime(begun)
                 : throw new IOException("a unit has ended or was thawed during the pause: try again");

@@ -67,11 +67,10 @@ internal sealed class RemoteFiles(Host member, HttpClient http, TimeProvider tim
 
     private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, TimeSpan patience, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(patience, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
+        using var deadline = new Deadline(patience, time, cancel);
         try
         {
-            return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop.Token);
+            return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, deadline.Token);
         }
         catch (Exception silent) when (silent is HttpRequestException or OperationCanceledException or ObjectDisposedException)
         {

@@ -29,15 +29,14 @@ internal sealed class DataFilesHandler(
     /// <summary>Returns null if the machine cannot tell, or does not answer.</summary>
     public async Task<bool?> HasFilesAsync(string id, DataPlace place, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_presenceTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var deadline = new Deadline(_presenceTimeout, time, cancel);
         if (id == machineId)
         {
-            return await meter.HasFilesAsync(place, either.Token);
+            return await meter.HasFilesAsync(place, deadline.Token);
         }
 
         string path = $"presence?data={Uri.EscapeDataString(place.Key)}";
-        return (await ReadAsync(id, path, OperationsApiJson.Default.DataPresence, either.Token))?.HasFiles;
+        return (await ReadAsync(id, path, OperationsApiJson.Default.DataPresence, deadline.Token))?.HasFiles;
     }
 
     private Task AnswerAsync(HttpContext http, Func<HttpContext, Task> send) => http.Request.Method == "GET"
@@ -55,15 +54,14 @@ internal sealed class DataFilesHandler(
 
     private async Task SendSizesAsync(HttpContext http)
     {
-        using var late = new CancellationTokenSource(_timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, http.RequestAborted);
+        using var deadline = new Deadline(_timeout, time, http.RequestAborted);
         var all = DataReports.ListCopies(registry.Snapshot);
         DataCopy[] copies = [.. all.Where(copy => copy.MachineId == machineId || !MachineForwarder.IsForwarded(http))];
         var sizes = new ConcurrentDictionary<(string Machine, string Data), Size>();
         await Waiting.EachAsync(
             copies.Select(copy => copy.MachineId).Distinct(),
             MostAsked,
-            id => id == machineId ? MeasureAsync(sizes, either.Token) : AskAsync(id, sizes, either.Token));
+            id => id == machineId ? MeasureAsync(sizes, deadline.Token) : AskAsync(id, sizes, deadline.Token));
         DataCopy[] measured = [.. copies.Select(copy => sizes.GetValueOrDefault((copy.MachineId, copy.Data))?.AddTo(copy) ?? copy)];
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(measured, OperationsApiJson.Default.DataCopyArray);
         await ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, json);
@@ -71,13 +69,12 @@ internal sealed class DataFilesHandler(
 
     private async Task MeasureAsync(ConcurrentDictionary<(string, string), Size> sizes, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(_walkTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        using var deadline = new Deadline(_walkTimeout, time, cancel);
         var own = registry.Snapshot.Data.Records.Where(record => record.Uses.Any(use => use.Machine == machineId));
         await Waiting.EachAsync(own, MostWalks, async record =>
         {
-            var aside = meter.MeasureAsideAsync(record.Place, either.Token);
-            sizes[(machineId, record.Place.Key)] = new(await meter.MeasureAsync(record.Place, either.Token), await aside);
+            var aside = meter.MeasureAsideAsync(record.Place, deadline.Token);
+            sizes[(machineId, record.Place.Key)] = new(await meter.MeasureAsync(record.Place, deadline.Token), await aside);
         });
     }
 

@@ -28,13 +28,12 @@ internal sealed class UsageHandler(IRegistry registry, UsageMeter meter, Machine
 
     private async Task SendAsync(HttpContext http)
     {
-        using var late = new CancellationTokenSource(_patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, http.RequestAborted);
+        using var deadline = new Deadline(_patience, time, http.RequestAborted);
         string[] ids = [.. MachinesOf(http).Distinct().Order(StringComparer.Ordinal)];
         var usages = new MachineUsage[ids.Length];
         bool withTraffic = http.Request.Query["traffic"] == "true";
         await Waiting.EachAsync(
-            ids.Index(), MostAsked, async id => usages[id.Index] = await MeasureAsync(id.Item, withTraffic, either.Token));
+            ids.Index(), MostAsked, async id => usages[id.Index] = await MeasureAsync(id.Item, withTraffic, deadline.Token));
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(usages, InspectionJson.Default.MachineUsageArray);
         await ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, json);
     }
