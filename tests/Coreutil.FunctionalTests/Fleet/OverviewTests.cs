@@ -177,7 +177,7 @@ public sealed partial class OverviewTests : IAsyncLifetime
         await browser.OpenAsync($"http://localhost:{cluster[0].Port}/");
         await browser.UntilAsync("#events", "leads the cluster");
         using var http = new HttpClient();
-        string version = typeof(OverviewTests).Assembly.GetName().Version!.ToString(3);
+        string version = (await File.ReadAllTextAsync(Path.Combine(Published.Root, "VERSION"))).Trim();
         await Parallel.ForAsync(1, 1000, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (number, _) =>
         {
             await SetAsync($"machines/{Id(number)}/object", $$"""

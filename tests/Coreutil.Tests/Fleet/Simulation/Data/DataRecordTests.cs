@@ -3,6 +3,7 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Tests.Fleet.Simulation.Applications;
 using Microsoft.Extensions.Logging.Abstractions;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
