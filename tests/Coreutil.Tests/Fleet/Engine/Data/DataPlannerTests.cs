@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -61,6 +62,24 @@ public sealed class DataPlannerTests
         _fleet.Add("tied", Text("tied", $"MachineOf=db.service\n{demands}", settings), on: "m2");
 
         Assert.Matches(refusal, Plan(_move).Refusal ?? "");
+    }
+
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("0123abcd", true)]
+    public void Only_a_tied_unit_follows_the_choice_of_a_snapshot(string? snapshot, bool follows)
+    {
+        _fleet.Add("tied", Text("tied", "MachineOf=db.service\nSticky=true\nBackup=vault", "StateDirectory=more\n"), on: "m2");
+        _fleet.Lose("m2");
+        var run = Plan(_move with { Kind = DataRunKind.Restore, Snapshot = snapshot, IsForced = true }).Run!;
+
+        Assert.Equal((false, follows), (DownloadOf("db.service").FollowsChoice, DownloadOf("tied.service").FollowsChoice));
+
+        DataTask DownloadOf(string unit)
+        {
+            int index = Array.FindIndex(run.Steps, step => step.Action == DataAction.Download && step.Unit == unit);
+            return new DataTasks(_fleet.State, _ => null).OrderOf(run with { Done = index }).Task!;
+        }
     }
 
     [Fact]
