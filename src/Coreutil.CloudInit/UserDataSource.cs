@@ -73,7 +73,7 @@ public abstract record UserDataSource
             _ => failure is IOException,
         };
 
-        private async Task<byte[]> GetAsync(Uri url, TimeProvider time, CancellationToken cancel)
+        private static async Task<byte[]> GetAsync(Uri url, TimeProvider time, CancellationToken cancel)
         {
             using var deadline = new Deadline(_longestAttempt, time, cancel);
             try

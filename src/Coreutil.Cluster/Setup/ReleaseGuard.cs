@@ -18,7 +18,7 @@ public static class ReleaseGuard
         {
             using var store = new ClusterStore(cluster, InstalledServices.StoreSocket, time);
             return await store.Releases.FindObstacleAsync(store.Own.Id, version, cancel) is { } obstacle
-                ? $"{obstacle}. A machine counts as running until half a minute after its stop"
+                ? $"{obstacle}. A stopped machine may count for half a minute"
                 : null;
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure))

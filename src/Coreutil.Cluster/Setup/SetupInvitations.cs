@@ -1,7 +1,6 @@
 using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Linux;
-using Coreutil.Fleet.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Cluster.Setup;

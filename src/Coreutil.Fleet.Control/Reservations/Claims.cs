@@ -5,7 +5,6 @@ using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Admission.Rules;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;

@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry.Records;

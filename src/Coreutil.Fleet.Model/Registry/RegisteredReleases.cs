@@ -5,13 +5,14 @@ using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Registry;
 
-/// <summary>Asks <see cref="ReleaseRule"/> about the machines whose fleetd is registered. Upstream's fleetd does not count.</summary>
+/// <summary>Asks <see cref="ReleaseRule"/> about the machines whose fleetd runs. Upstream's fleetd does not count.</summary>
 public sealed class RegisteredReleases(IKeysApi keys, RegistryKeys paths)
 {
     /// <summary>Returns why the machine may not run this version, or null. What it runs so far does not count, because that ends.</summary>
     public async Task<string?> FindObstacleAsync(string machineId, string version, CancellationToken cancel)
     {
-        var others = (await ReadMachinesAsync(cancel)).Where(machine => machine.IsNative && machine.Id != machineId);
+        var running = (await ReadMachinesAsync(cancel)).Where(machine => machine is { IsNative: true, LeavesWith: null });
+        var others = running.Where(machine => machine.Id != machineId);
         return ReleaseRule.FindObstacle(version, others.Select(machine => new RunningRelease(machine.PublicIp, machine.CoreutilVersion)));
     }
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Scheduling;

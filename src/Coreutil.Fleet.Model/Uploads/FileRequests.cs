@@ -26,7 +26,7 @@ public static class FileRequests
 
         return (reply.StatusCode, await ReadMessageAsync(reply, cancel)) switch
         {
-            (HttpStatusCode.NotFound, "") => throw new UploadException("this fleetd is not coreutil's, and keeps no files: install coreutil there"),
+            (HttpStatusCode.NotFound, "") => throw new UploadException("this fleetd keeps no files: install coreutil's there"),
             (HttpStatusCode.NotFound, _) => false,
             (var status, "") => throw new UploadException($"fleetd answers with status {(int)status}"),
             (_, var message) => throw new UploadException(message),

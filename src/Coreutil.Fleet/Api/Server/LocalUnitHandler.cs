@@ -3,7 +3,6 @@ using System.Text.Json;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;

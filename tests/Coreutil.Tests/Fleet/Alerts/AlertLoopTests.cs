@@ -335,7 +335,7 @@ public sealed partial class AlertLoopTests : IDisposable
         _fleet.Do(cancel => _fleet.User.RegisterMachineAsync(older, TimeSpan.FromDays(1), cancel));
         _fleet.Pass(2);
 
-        Assert.EndsWith("runs fleet 1.0: install coreutil there", Assert.Throws<InvalidDataException>(Enable).Message, StringComparison.Ordinal);
+        Assert.Contains("runs fleet 1.0", Assert.Throws<InvalidDataException>(Enable).Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -215,12 +215,14 @@ public sealed class MachinePresenceTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("other", true, true)]
-    [InlineData("other", false, false)]
-    [InlineData(FakeMachine.Id, true, false)]
-    public async Task Only_our_old_release_on_another_machine_is_an_obstacle(string id, bool isNative, bool isObstacle)
+    [InlineData("other", true, false, true)]
+    [InlineData("other", true, true, false)]
+    [InlineData("other", false, false, false)]
+    [InlineData(FakeMachine.Id, true, false, false)]
+    public async Task Only_our_old_release_running_elsewhere_is_an_obstacle(string id, bool isNative, bool hasEnded, bool isObstacle)
     {
         var old = Fleets.Machine(id) with { IsNative = isNative, Instance = "old", CoreutilVersion = isNative ? "0.4.0" : "" };
+        old = old with { LeavesWith = hasEnded ? [] : null };
         await _machine.Registry.RegisterMachineAsync(old, FakeMachine.Ttl, CancellationToken.None);
         var releases = new RegisteredReleases(_machine.Keys, _machine.Layout);
 

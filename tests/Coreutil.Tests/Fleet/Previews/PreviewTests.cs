@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Engine.Previews;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Recovery;
 using Coreutil.Fleet.Registry;

@@ -1,7 +1,5 @@
-using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;

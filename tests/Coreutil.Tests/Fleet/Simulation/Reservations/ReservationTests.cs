@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Machines;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
