@@ -4,6 +4,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Agent;
@@ -87,14 +88,36 @@ public sealed record LocalUnit(string Hash, bool IsLaunched, ContainerReference?
 /// <summary>Derives the orders for this machine from the whole registry.</summary>
 public static class AgentState
 {
-    /// <summary>Returns null if the registry does not contain this machine. The orders are then unknown, and the agent must not stop anything.</summary>
-    public static Assignment? ReadOrders(RegistrySnapshot snapshot, string machineId) => snapshot.Machines.TryGetValue(machineId, out var machine)
-        ? AssignmentPlan.OrdersFor(
-            machineId,
-            UnitsOn(machine, snapshot),
-            snapshot.States.Where(state => state.MachineId == machineId).Select(state => state.UnitName),
-            snapshot.Epoch)
-        : null;
+    /// <summary>
+    /// Returns null if the registry does not contain this machine, or lacks the record of a unit's data there. The orders are then unknown,
+    /// and the agent must not stop anything.
+    /// </summary>
+    public static Assignment? ReadOrders(RegistrySnapshot snapshot, string machineId)
+    {
+        if (!snapshot.Machines.TryGetValue(machineId, out var machine))
+        {
+            return null;
+        }
+
+        var units = UnitsOn(machine, snapshot);
+        if (snapshot.Layout.HasAssignments() && LacksRecord(units, machineId, snapshot))
+        {
+            return null;
+        }
+
+        var published = snapshot.States.Where(state => state.MachineId == machineId).Select(state => state.UnitName);
+        return AssignmentPlan.OrdersFor(machineId, units, published, snapshot.Epoch);
+    }
+
+    /// <summary>Our engine records each copy of data before it exists, so an agent must not get ahead of it.</summary>
+    private static bool LacksRecord(ImmutableArray<Job> units, string machineId, RegistrySnapshot snapshot)
+    {
+        var recording = new DataRecording(new(snapshot.Machines, snapshot.Jobs) { Data = snapshot.Data }, now: default);
+        recording.Follow([.. units.Select(job => job.Name)]);
+        return recording.Changes.Any(change => CountUses(change.Wanted) > CountUses(change.Present));
+
+        int CountUses(DataRecord? record) => record?.Uses.Count(use => use.IsPlaced && use.Machine == machineId) ?? 0;
+    }
 
     /// <summary>No engine may have seen yet that a strict unit lacks its data here.</summary>
     private static ImmutableArray<Job> UnitsOn(MachineState machine, RegistrySnapshot snapshot)

@@ -101,6 +101,7 @@ public sealed class JoinStepsTests : PreparedMember
     [Fact]
     public async Task A_machine_whose_peer_port_belongs_to_another_program_becomes_no_member()
     {
+        await StartAsync();
         var machine = MachineNamed("b");
         using var other = new TcpListener(machine.Address, machine.PeerPort);
         other.Start();

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Fleet.Simulation.Applications;

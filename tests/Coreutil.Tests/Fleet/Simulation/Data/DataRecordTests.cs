@@ -3,7 +3,6 @@ using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Tests.Fleet.Simulation.Applications;
 using Microsoft.Extensions.Logging.Abstractions;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -20,16 +19,12 @@ public sealed class DataRecordTests : IDisposable
     [Fact]
     public void No_unit_starts_before_its_record_is_written()
     {
-        // The agent of m1 keeps running while the leader changes. A new agent follows the registry if no assignment comes for 15s.
-        _fleet.Do(_fleet.Machines[0].Kill);
-        _fleet.Pass(40);
-        _fleet.Do(_fleet.Machines[0].Start);
-        _fleet.Pass(15);
         _fleet.Store.FailingKey = (_fleet.Paths.Data(new(DataKind.StateDirectory, "db")), new EtcdUnavailableException(["timeout"]));
         _fleet.Start(Service("Sticky=true"), "db");
-        _fleet.RestartFleetd(_fleet.Machines[1]);
-        _fleet.RestartFleetd(_fleet.Machines[2]);
-        _fleet.Pass(40);
+        _fleet.RestartAll();
+
+        // An agent that gets no assignment reads the registry after a while.
+        _fleet.Pass(60);
         Assert.Empty(_fleet.Runs);
 
         _fleet.Store.FailingKey = null;
