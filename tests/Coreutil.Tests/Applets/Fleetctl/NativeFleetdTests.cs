@@ -5,7 +5,7 @@ using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
-// docs/reference/compatibility.md, "Releases in one cluster".
+// docs/guides/from-fleet.md, "While both run".
 public sealed class NativeFleetdTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("native").FullName;
