@@ -96,14 +96,14 @@ public sealed class ConfdCallFormTests : IDisposable
     }
 
     [Fact]
-    public async Task The_warning_about_a_regular_expression_names_its_template()
+    public async Task A_regular_expression_that_Go_refuses_fails_with_its_template()
     {
         Write("a", @"{{regexMatch `b\Z` `ab`}}");
 
         var (exitCode, _, error) = await RunAsync("-backend env -onetime", "");
 
-        Assert.Equal((0, "true"), (exitCode, _workshop.Read("a")));
-        Assert.Contains("a.tmpl: a regular expression is invalid in Go's syntax", error, StringComparison.Ordinal);
+        Assert.Equal(1, exitCode);
+        Assert.Matches(@"a\.tmpl:1.*invalid escape sequence", error);
     }
 
     // Each call has --validate, so that it reaches no server if the refusal is missing.
