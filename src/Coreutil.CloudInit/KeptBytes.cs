@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Unicode;
 using Coreutil.Core.Files;
 using Coreutil.Core.Go;
 

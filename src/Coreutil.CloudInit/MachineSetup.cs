@@ -262,7 +262,7 @@ public sealed class MachineSetup(RootedPath files, RunProgram run, ImmutableArra
     {
         string? source = new[] { path, origin }.Select(files.Resolve).FirstOrDefault(File.Exists);
         byte[] before = source is null ? [] : InputBytes.Read(source, TextFile.SettingsLimit);
-        byte[] after = RawText.Encode(VariableLines.Set(KeptBytes.DecodeFile(before), values));
+        byte[] after = RawText.Encode(VariableLines.Set(KeptBytes.DecodeFile(before, source ?? path), values));
         bool isUnchanged = source == files.Resolve(path) && before.AsSpan().SequenceEqual(after);
         return isUnchanged ? Task.CompletedTask : Write(path, after, Readable);
     }

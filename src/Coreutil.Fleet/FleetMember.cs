@@ -156,6 +156,7 @@ internal sealed class FleetMember
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
         var volumes = LoadedVolumes.Read(config.StateDirectory);
+        var releases = new RegisteredReleases(ground.Keys, paths);
         Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log)
         {
             Beats = beats,

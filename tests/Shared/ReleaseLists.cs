@@ -3,7 +3,7 @@ namespace Coreutil.Tests.Shared;
 /// <summary>The lists of what the last release offered to its users (tests/releases/README.md).</summary>
 internal static class ReleaseLists
 {
-    /// <summary>Fails if an entry of that release is missing. It writes today's list to out/interface, for <c>./build.sh record</c>.</summary>
+    /// <summary>Fails if one of its entries is missing. It writes today's list to out/interface, for <c>./build.sh record</c>.</summary>
     public static void AssertNothingIsLost(string root, string file, IEnumerable<string> entries)
     {
         var today = new SortedSet<string>(entries, StringComparer.Ordinal);

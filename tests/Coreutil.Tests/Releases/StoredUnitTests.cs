@@ -41,7 +41,8 @@ public sealed class StoredUnitTests : IDisposable
             _fleet.Pass(30);
         }
 
-        static (string? Raw, string? Own) TextsOf(string record) => ((string?)JsonNode.Parse(record)!["Raw"], RegistryJson.ReadUnit(record));
+        static (string? Raw, string? Own) TextsOf(string record) =>
+            ((string?)JsonNode.Parse(record)!["Raw"], RegistryJson.ReadUnit(record));
     }
 
     [Fact]

@@ -10,10 +10,10 @@ public sealed class AlertsCommandTests
     private readonly Screen _screen = new();
 
     [Fact]
-    public async Task An_older_fleetd_does_not_pass_for_one_without_alerts()
+    public async Task Fleet_1_0_does_not_pass_for_one_without_alerts()
     {
         Assert.Equal(1, await TypeAsync("alerts", _overview));
-        Assert.Matches("upgrade it", _screen.Error);
+        Assert.Matches("needs coreutil's fleetd", _screen.Error);
     }
 
     [Theory]
