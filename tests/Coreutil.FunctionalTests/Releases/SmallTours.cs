@@ -108,7 +108,11 @@ internal static class SmallTours
         // The invitation is "NODE_TOKEN=TOKEN coreutil node … --join HOST:PORT". The node connects to the peer URL, so that port is open.
         string[] words = invitation!.TrimEnd('\n').Split(' ');
         string peerUrl = $"https://{new Uri(tour["paas-monitor"]).Authority}";
-        string body = $$"""{"Secret":"{{words[0][^TokenSecretLength..]}}","Claim":"claim","Name":"new","PeerUrl":"{{peerUrl}}"}""";
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        string body = $$"""
+            {"Secret":"{{words[0][^TokenSecretLength..]}}","Claim":"claim","Name":"new","PeerUrl":"{{peerUrl}}",
+             "Host":{"Id":"new","Address":"127.0.0.1","Port":1,"Key":"{{Convert.ToBase64String(key.ExportSubjectPublicKeyInfo())}}"} }
+            """;
         using var handler = new HttpClientHandler { ServerCertificateCustomValidationCallback = (_, _, _, _) => true };
         using var http = new HttpClient(handler);
         using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{words[^1]}/") { Content = new StringContent(body) };

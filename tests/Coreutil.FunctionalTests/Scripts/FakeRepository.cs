@@ -48,6 +48,7 @@ internal sealed class FakeRepository : IDisposable
         Write($"tests/{Unit}/bin/Release/net10.0/linux-x64/coreutil", "#!/bin/sh\n");
         Write("tests/repeatable-tests.txt", "");
         Write("tests/allowed-skips.txt", "");
+        Write("tests/releases/1.0.0/commit", "missing\n");
         Write("VERSION", "1.2.3\n");
         LeaveUnlinted();
         Write("out/publish/coreutil", "#!/bin/sh\n");

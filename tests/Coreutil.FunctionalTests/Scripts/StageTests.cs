@@ -89,14 +89,17 @@ public sealed class StageTests : IDisposable
     [Fact]
     public async Task A_group_runs_each_of_its_stages_once_and_a_typo_runs_nothing()
     {
-        _repository.Write("fakes", "soak() { echo $4 >>calls; echo 1 passed, 0 failed, 0 skipped; }\n");
+        _repository.Write("fakes", """
+            list_long_stages() { printf '%s\n' 'boot-a vm a' 'boot-b vm b' 'other vm c'; }
+            vm() { echo $1 >>calls; echo 1 passed, 0 failed, 0 skipped; }
+            """);
 
-        var refused = await _repository.BuildAsync("test-long", "memory", "memor");
-        (await _repository.BuildAsync("test-long", "memory", "memory-cgroup")).Of("test-long");
+        var refused = await _repository.BuildAsync("test-long", "boot", "boo");
+        (await _repository.BuildAsync("test-long", "boot", "boot-a")).Of("test-long");
 
         Assert.Equal(1, refused.ExitCode);
-        Assert.Contains("no stage 'memor'", refused.Error, StringComparison.Ordinal);
-        Assert.Equal(["cgroup", "machine"], _repository.Calls);
+        Assert.Contains("no stage 'boo'", refused.Error, StringComparison.Ordinal);
+        Assert.Equal(["a", "b"], _repository.Calls);
     }
 
     [Fact]

@@ -61,8 +61,8 @@ public sealed class TestVerbTests : IDisposable
     [Fact]
     public async Task The_upgrades_start_from_the_release_with_the_highest_number()
     {
-        _repository.Write("tests/releases/0.9.0/commit", "older\n");
-        _repository.Write("tests/releases/0.10.0/commit", "newer\n");
+        _repository.Write("tests/releases/1.9.0/commit", "older\n");
+        _repository.Write("tests/releases/1.10.0/commit", "newer\n");
         _repository.Write("bin/git", "#!/bin/sh\nexit 1\n");
 
         Assert.Contains("lacks the commit 'newer'", (await _repository.BuildAsync("test-system")).Error, StringComparison.Ordinal);
