@@ -350,6 +350,7 @@ public sealed class FleetServer : IAsyncDisposable
         return new FleetApi(parts, cancel => WaitUntilAvailableAsync(_config.EtcdRequestTimeout, cancel), _log)
         {
             IsStoreFull = () => _member.Presence.IsStoreFull,
+            FindObstacle = () => _member.Presence.Obstacle,
             Engine = _member.Engine,
         };
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Removal;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Net;
@@ -202,9 +203,11 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
     private async Task<CheckResult[]> CheckClusterAsync(ClusterStore store, CancellationToken cancel)
     {
         ClusterFacts facts;
+        string? obstacle;
         try
         {
             facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
+            obstacle = await store.Releases.FindObstacleAsync(store.Own.Id, ProgramVersion.Current, cancel);
         }
         catch (Exception failure) when (failure is JoinException || ClusterStore.IsFailure(failure))
         {
@@ -212,6 +215,11 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         }
 
         var running = facts.Registry.Machines;
+        if (obstacle is not null && !running.ContainsKey(store.Own.Id))
+        {
+            return [new("cluster", Level.Critical, obstacle)];
+        }
+
         var workers = facts.Roster.Hosts.Values.Where(host => host.IsWorker && !store.Own.IsWorker && running.ContainsKey(host.Id));
         var versions = running.Values.GroupBy(machine => machine.CoreutilVersion, machine => machine.PublicIp);
         return

@@ -1,5 +1,6 @@
 using Coreutil.CloudInit;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Fleet.Settings;
@@ -27,6 +28,8 @@ internal sealed record HostSettings(string StoreVariables, string FleetVariables
         DataDirectory = VariableLines.Get(StoreVariables, "ETCD_DATA_DIR") ?? InstalledServices.StoreDirectory,
         WalDirectory = VariableLines.Get(StoreVariables, "ETCD_WAL_DIR") ?? "",
     };
+
+    public bool ClosesV2 => GoFlags.ParseBoolean(VariableLines.Get(StoreVariables, "ETCD_ENABLE_V2") ?? "") == false;
 
     /// <summary>Has only the variables that the commands need, so that <c>coreutil setup</c> can replace an invalid other one.</summary>
     public FleetConfig Fleet

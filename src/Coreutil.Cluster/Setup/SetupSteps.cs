@@ -67,6 +67,12 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var member = InstalledServices.MemberAt(choices.FindAddress(_cluster), Requirements.MachineId());
         await CheckOptionsAsync(choices, member, cancel);
         var settings = await HostSettings.ReadAsync(cancel);
+        if (settings.ClosesV2 && _cluster is { JoinedCluster.Length: > 0, Etcd: null })
+        {
+            throw new SetupException(
+                $"ETCD_ENABLE_V2 in {InstalledServices.StoreVariables} would close the API that fleet and confd use: remove that line");
+        }
+
         var entry = new ClusterEntry(_cluster, member, choices, settings, report, time);
         var way = entry.Decide();
         CheckIdentity(way, member, choices);

@@ -10,7 +10,8 @@ internal static partial class AgentLog
     [LoggerMessage(4, LogLevel.Error, "Machine({Id}) is registered already: a machine of the same ID is alive, or this one's last registration has not expired; trying again in {Pause}. A copy of another machine needs a new /etc/machine-id, or machine_id")]
     public static partial void DuplicateMachine(this ILogger log, string id, TimeSpan pause);
 
-    [LoggerMessage(240, LogLevel.Error, "This machine does not register: {Obstacle}")]
+    [LoggerMessage(
+        240, LogLevel.Error, "This machine does not register: {Obstacle}. Meanwhile the cluster may start its units a second time")]
     public static partial void WaitingForRelease(this ILogger log, string obstacle);
 
     [LoggerMessage(5, LogLevel.Warning, "Machine not registered: {Cause}")]

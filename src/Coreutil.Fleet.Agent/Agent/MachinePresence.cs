@@ -35,6 +35,9 @@ public sealed class MachinePresence(
     /// <summary>True if etcd has refused the last heartbeat because it is full.</summary>
     public bool IsStoreFull { get; private set; }
 
+    /// <summary>The answer of <see cref="FindObstacleAsync"/>, while it holds the registration back.</summary>
+    public string? Obstacle { get; private set; }
+
     /// <summary>If set, successful heartbeats are recorded for the next fleetd.</summary>
     public BeatRecord? Beats { get; init; }
 
@@ -56,7 +59,6 @@ public sealed class MachinePresence(
     {
         var pause = _firstPause;
         Type? told = null;
-        string? toldObstacle = null;
         for (; ; )
         {
             try
@@ -68,17 +70,18 @@ public sealed class MachinePresence(
                 if (_index == 0 && await FindObstacleAsync(cancel) is { } obstacle)
                 {
                     // The others may have been stopped for an upgrade. Their registrations then expire.
-                    if (obstacle != toldObstacle)
+                    if (obstacle != Obstacle)
                     {
                         log.WaitingForRelease(obstacle);
                     }
 
-                    toldObstacle = obstacle;
+                    Obstacle = obstacle;
                     Progress.End();
                     await Task.Delay(_firstPause, time, cancel);
                     continue;
                 }
 
+                Obstacle = null;
                 long sentAt = time.GetTimestamp();
                 bool wasRegistered = _index > 0;
                 bool? beat = await BeatAsync(machine, cancel);

@@ -32,6 +32,12 @@ internal sealed class HostRules(SetupPlan plan)
             return $"it has coreutil {host.Version}, and {wanted} would be a downgrade: give --release a newer one, or add --downgrade";
         }
 
+        if (plan.GoesBack(host) && host.Has("package"))
+        {
+            return $"it has the Debian package: run 'coreutil setup downgrade {wanted}' there, install the earlier package, "
+                + "and run 'coreutil setup --rolling'";
+        }
+
         if (wanted is null)
         {
             return "it has no coreutil: name the directory of a release with --release";

@@ -38,6 +38,7 @@ survey() {
   for program; do if command -v "$program" >/dev/null; then echo "has=$program"; fi; done
   case :$path_of_sudo: in *:/usr/sbin:*) ;; *) echo has=short-path ;; esac
   [ ! -d /run/systemd/system ] || echo has=systemd
+  if dpkg-query -s coreutil | grep -q '^Status: .* installed$'; then echo has=package; fi
   [ ! -d /var/lib/etcd/member ] || echo has=etcd-data
   [ ! -f "$cluster/authority.pem" ] || echo has=ca-key
   [ ! -d "$cluster/etcd" ] || echo has=external-etcd

@@ -26,8 +26,13 @@ public sealed class ReleaseRuleTests
         await host.FailsAsync("coreutil setup --metadata rack=2", Refusal);
         await host.ShellAsync("! grep rack /etc/default/fleet && systemctl restart --no-block fleet");
         await host.UntilAsync($"journalctl -u fleet | grep 'does not register.*{Refusal}'");
+        await host.UntilAsync($"fleetctl list-units 2>&1 | grep '{Refusal}'");
+        await host.FailsAsync("coreutil setup check", Refusal);
 
         await host.ShellAsync($"{Etcdctl} rm {OldMachine}");
+        await host.ShellAsync("echo ETCD_ENABLE_V2=false >>/etc/default/etcd");
+        await host.FailsAsync("coreutil setup", "ETCD_ENABLE_V2 in /etc/default/etcd would close");
+        await host.ShellAsync("sed -i /^ETCD_ENABLE_V2/d /etc/default/etcd");
         await host.TypeAsync("coreutil setup --metadata rack=2; fleetctl list-machines | grep rack=2");
         Assert.Equal(runs, await host.ShellAsync(Runs));
     }

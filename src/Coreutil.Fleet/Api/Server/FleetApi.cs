@@ -20,6 +20,9 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
 
     public Func<bool> IsStoreFull { get; init; } = () => false;
 
+    /// <summary>Returns why the rule of two releases keeps this machine from registering, or null.</summary>
+    public Func<string?> FindObstacle { get; init; } = () => null;
+
     public EngineSettings Engine { get; init; } = new();
 
     public async Task AnswerAsync(HttpContext http)
@@ -98,7 +101,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
                 break;
             default:
                 string cause = IsStoreFull() ? ": etcd is full (alarm NOSPACE), so compact and defragment it, and disarm the alarm" : "";
-                string text = $"fleet server unable to communicate with etcd{cause}";
+                string text = FindObstacle() ?? $"fleet server unable to communicate with etcd{cause}";
                 await ApiReply.RefuseAsync(http, StatusCodes.Status503ServiceUnavailable, text);
                 break;
         }

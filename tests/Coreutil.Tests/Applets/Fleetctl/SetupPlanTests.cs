@@ -121,6 +121,7 @@ public sealed class SetupPlanTests : IDisposable
 
         Assert.Empty(FaultsOf(Plan(newer) with { MayDowngrade = true }));
         Assert.Equal(["n1: db waits"], FaultsOf(Plan($"obstacle=db waits;{newer}") with { MayDowngrade = true }));
+        Assert.Matches("the Debian package", Assert.Single(FaultsOf(Plan($"has=package;{newer}") with { MayDowngrade = true })));
     }
 
     private SetupPlan Plan(params string[] hosts) => _hosts.Plan(hosts);
