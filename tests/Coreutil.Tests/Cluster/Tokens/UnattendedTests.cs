@@ -32,18 +32,18 @@ public sealed class UnattendedTests : IAsyncDisposable
         await PrepareAndSearchAsync();
 
         // Release 0.4.0 has written this.
-        await File.WriteAllTextAsync($"{worker.DataDirectory}/cluster/token", $"{target.Token}", Cancel);
+        string stored = $"{worker.DataDirectory}/cluster/token";
+        await File.WriteAllTextAsync(stored, $"{target.Token}", Cancel);
         await _nodes.StartAsync(worker);
-        await Eventually.IsTrueAsync(() => !HasToken(), "the plain token stays");
+        await Eventually.IsTrueAsync(() => !HasToken(stored), "the plain token stays");
 
         async Task PrepareAndSearchAsync()
         {
             await PrepareAsync(worker);
-            Assert.False(HasToken());
+            Assert.DoesNotContain(Directory.GetFiles(worker.DataDirectory, "*", SearchOption.AllDirectories), HasToken);
         }
 
-        bool HasToken() => Directory.GetFiles($"{worker.DataDirectory}/cluster", "*", SearchOption.AllDirectories)
-            .Any(file => File.ReadAllText(file).Contains(target.Token.Secret, StringComparison.Ordinal));
+        bool HasToken(string file) => File.ReadAllText(file).Contains(target.Token.Secret, StringComparison.Ordinal);
     }
 
     [Fact]
