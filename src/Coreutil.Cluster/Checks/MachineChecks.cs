@@ -215,7 +215,8 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
         }
 
         var running = facts.Registry.Machines;
-        if (obstacle is not null && !running.ContainsKey(store.Own.Id))
+        bool isRegistered = running.GetValueOrDefault(store.Own.Id) is { LeavesWith: null };
+        if (obstacle is not null && !isRegistered)
         {
             return [new("cluster", Level.Critical, obstacle)];
         }
