@@ -30,9 +30,9 @@ public sealed class ReleaseRuleTests
         await host.FailsAsync("coreutil setup check", Refusal);
 
         await host.ShellAsync($"{Etcdctl} rm {OldMachine}");
-        await host.ShellAsync("echo ETCD_ENABLE_V2=false >>/etc/default/etcd");
+        await host.ShellAsync("set -C; echo ETCD_ENABLE_V2=false >/etc/default/etcd");
         await host.FailsAsync("coreutil setup", "ETCD_ENABLE_V2 in /etc/default/etcd would close");
-        await host.ShellAsync("sed -i /^ETCD_ENABLE_V2/d /etc/default/etcd");
+        await host.ShellAsync("rm /etc/default/etcd");
         await host.TypeAsync("coreutil setup --metadata rack=2; fleetctl list-machines | grep rack=2");
         Assert.Equal(runs, await host.ShellAsync(Runs));
     }
