@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Migrations.History;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
@@ -96,6 +97,19 @@ internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, T
 
     public Task MarkDataAsync(KeyValuePair<string, string>[] marks, CancellationToken cancel) =>
         WriteAllAsync(marks, async mark => Note(await registry.MarkDataAsync(mark.Key, mark.Value, cancel)), cancel);
+
+    /// <summary>Carries out <see cref="DeployedUnits"/>. Returns true if that has outdated the snapshot.</summary>
+    public async Task<bool> MarkDeployedAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        if (DeployedUnits.FindUnread(snapshot) is not [_, ..] unread)
+        {
+            return false;
+        }
+
+        await WriteAllAsync(DeployedUnits.FindUnmarked(unread, snapshot), name => registry.MarkDeployedAsync([name], cancel), cancel);
+        await WriteAllAsync(unread, async one => Note(await registry.NoteMarkedUnitsAsync(one.Number, cancel)), cancel);
+        return true;
+    }
 
     /// <summary>Makes the next pass wait until the snapshot contains the write with this index.</summary>
     public void Note(ulong index)

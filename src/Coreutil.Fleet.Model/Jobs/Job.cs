@@ -37,6 +37,12 @@ public sealed record Job
     /// <summary>The application that owns the unit or its template, or null.</summary>
     public string? App { get; init; }
 
+    /// <summary>
+    /// A deployment has written the unit or its template, so coreutil's defaults apply. It holds until the unit is destroyed. False for a
+    /// unit that only <c>start</c>, <c>submit</c> and <c>load</c> have handled.
+    /// </summary>
+    public bool IsDeployed { get => field || App is not null; init; }
+
     public RepairRecord? Repairs { get; init; }
 
     /// <summary>Differs for each stop by a user. fleet 1.0 leaves it when it starts the unit.</summary>

@@ -34,6 +34,10 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     [JsonIgnore]
     public ImmutableDictionary<string, string> PrunedRuns { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>An engine has made sure that the units of this deployment have <see cref="Job.IsDeployed"/>.</summary>
+    [JsonIgnore]
+    public bool HasMarkedUnits { get; init; }
+
     /// <summary>The steps that are being carried out, or undone.</summary>
     [JsonIgnore]
     public ImmutableArray<DeployStep> Batch =>

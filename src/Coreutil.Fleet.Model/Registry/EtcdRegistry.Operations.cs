@@ -38,6 +38,22 @@ public sealed partial class EtcdRegistry
     public Task SetAppAsync(IEnumerable<string> units, string app, CancellationToken cancel) =>
         Waiting.EachAsync(units, Writers, name => EchoAsync(keys.SetAsync(paths.App(name), app, new(), cancel), cancel));
 
+    public Task MarkDeployedAsync(IEnumerable<string> units, CancellationToken cancel) =>
+        Waiting.EachAsync(units, Writers, name => keys.SetAsync(paths.Deployed(name), "true", new(), cancel));
+
+    public async Task<ulong> NoteMarkedUnitsAsync(int deployment, CancellationToken cancel)
+    {
+        var written = await keys.SetAsync(paths.MarkedUnits(deployment), "true", new(), cancel);
+
+        // A later deployment may just have removed this one from the history.
+        if (await keys.FindAsync(paths.DeployPlan(deployment), cancel) is null)
+        {
+            await ForgetDeploymentsAsync([deployment], cancel);
+        }
+
+        return written.Node.ModifiedIndex;
+    }
+
     public Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel) => SwapAsync(
         paths.DeployProgress(deployment.Number),
         text => OperationJson.ReadProgress(text) == deployment.Progress,

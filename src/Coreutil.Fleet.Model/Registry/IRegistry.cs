@@ -85,6 +85,12 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Gives the units to an application, until they are destroyed.</summary>
     Task SetAppAsync(IEnumerable<string> units, string app, CancellationToken cancel);
 
+    /// <summary>Sets <see cref="Job.IsDeployed"/>, until the units are destroyed.</summary>
+    Task MarkDeployedAsync(IEnumerable<string> units, CancellationToken cancel);
+
+    /// <summary>Sets <see cref="Deployment.HasMarkedUnits"/>, and returns the index.</summary>
+    Task<ulong> NoteMarkedUnitsAsync(int deployment, CancellationToken cancel);
+
     /// <summary>Returns the index of the write, or 0 if the deployment has another progress by now.</summary>
     Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel);
 

@@ -355,6 +355,11 @@ public static class RegistryJson
             json.WriteStrings("finished", assignment.Finished);
         }
 
+        if (!assignment.Deployed.IsEmpty)
+        {
+            json.WriteStrings("deployed", assignment.Deployed);
+        }
+
         if (!assignment.Preparations.IsEmpty)
         {
             json.WritePropertyName("prepare");
@@ -378,6 +383,7 @@ public static class RegistryJson
     {
         Leaving = ReadNames(root, "leaving") ?? [],
         Finished = ReadNames(root, "finished") ?? [],
+        Deployed = ReadNames(root, "deployed") ?? [],
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
         Copies = root.TryGetProperty("copies", out var copies) ? copies.Deserialize(OperationJson.Default.RecordedCopies) : [],
         Disk = Text(root, "disk"),

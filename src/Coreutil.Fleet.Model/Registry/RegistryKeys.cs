@@ -196,6 +196,9 @@ public sealed class RegistryKeys(string prefix)
 
     public string PrunedRuns(int number) => $"{Deployment(number)}/runs";
 
+    /// <inheritdoc cref="Registry.Deployment.HasMarkedUnits"/>
+    public string MarkedUnits(int number) => $"{Deployment(number)}/marked";
+
     public string Unit(string hash) => $"{Units}/{hash}";
 
     public string Job(string name) => $"{Root}/job/{name}";
@@ -213,6 +216,9 @@ public sealed class RegistryKeys(string prefix)
 
     /// <summary>The application of a unit. It is not in the unit's file, so an adoption restarts nothing.</summary>
     public string App(string name) => $"{Root}/job/{name}/x-app";
+
+    /// <summary>Sets <see cref="Jobs.Job.IsDeployed"/> for a unit without an application.</summary>
+    public string Deployed(string name) => $"{Root}/job/{name}/x-deployed";
 
     public string Heartbeat(string name) => $"{Root}/job/{name}/job-state";
 

@@ -184,10 +184,6 @@ public sealed record RegistrySnapshot
     }
 
     public static ImmutableSortedDictionary<string, T> Sorted<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
-
-    /// <summary>False for a unit that only <c>start</c> and its like have handled, as far as the history shows.</summary>
-    public bool WasDeployed(Job job) => job.App is not null || Deployments.Values.Any(deployment =>
-        deployment.Plan is { Secret: null, Files: { } files } && (files.ContainsKey(job.Name) || files.ContainsKey(job.Service)));
 }
 
 /// <summary>The value of an assignment's key. It is parsed on first use, because only the engine reads it.</summary>

@@ -326,7 +326,11 @@ internal sealed class RegistryView
         const string Runs = "runs/";
         var runs = leaves.Where(leaf => leaf.Key.StartsWith(Runs, StringComparison.Ordinal));
         var read = OperationJson.ReadDeployment(number, leaves.GetValueOrDefault("plan").Value, leaves.GetValueOrDefault("progress").Value);
-        return read with { PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value) };
+        return read with
+        {
+            PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value),
+            HasMarkedUnits = leaves.ContainsKey("marked"),
+        };
     }
 
     private static Preview? ReadPreview(Dictionary<string, MirroredKey> leaves)
@@ -343,16 +347,21 @@ internal sealed class RegistryView
 
     private string? OwnerOf(string unit) => _branches.GetValueOrDefault(new("job", unit))?.GetValueOrDefault("x-app").Value;
 
-    /// <summary>An instance belongs to the application of its template, whatever has created it.</summary>
+    private bool IsDeployed(string unit) =>
+        OwnerOf(unit) is not null || _branches.GetValueOrDefault(new("job", unit))?.ContainsKey("x-deployed") == true;
+
+    /// <summary>An instance belongs to the application of its template, and is deployed with it, whatever has created it.</summary>
     private void MarkInstancesOfNewOwners()
     {
         var templates = _dirty.Where(branch => branch.Category == "job").Select(branch => branch.Name)
-            .Where(name => UnitName.IsTemplate(name) && OwnerOf(name) != _snapshot.Jobs.GetValueOrDefault(name)?.App).ToHashSet();
+            .Where(name => UnitName.IsTemplate(name) && HasChanged(name, _snapshot.Jobs.GetValueOrDefault(name))).ToHashSet();
         if (templates.Count > 0)
         {
             var instances = _snapshot.Jobs.Values.Where(job => templates.Contains(job.Service));
             _dirty.UnionWith(instances.Select(job => new Branch("job", job.Name)));
         }
+
+        bool HasChanged(string name, Job? known) => OwnerOf(name) != known?.App || IsDeployed(name) != (known?.IsDeployed == true);
     }
 
     private bool IsMember(string machineId) =>
@@ -508,6 +517,7 @@ internal sealed class RegistryView
             TargetMachine = requirements.IsGlobal ? null : Value("target"),
             LaunchedOn = Value("job-state"),
             App = Value("x-app") ?? OwnerOf(Instance.ServiceOf(requirements.StandsFor ?? name)),
+            IsDeployed = IsDeployed(name) || IsDeployed(Instance.ServiceOf(requirements.StandsFor ?? name)),
             StopId = Value("x-stopped"),
             StopIndex = leaves.GetValueOrDefault("x-stopped").CreatedIndex,
             IsSetByUser = leaves.ContainsKey("x-manual"),

@@ -21,7 +21,7 @@ public sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsStop
         }
 
         // Only a deployed service needs the mark, so the commands of fleet 1.0 make no further write.
-        if (job is { IsSetByUser: false } && job.TargetState != Target && UnitName.Suffix(name) == "service" && before.WasDeployed(job))
+        if (job is { IsSetByUser: false, IsDeployed: true } && job.TargetState != Target && UnitName.Suffix(name) == "service")
         {
             await registry.MarkSetByUserAsync(name, cancel);
         }

@@ -39,7 +39,7 @@ internal static class TriggeredStates
                 continue;
             }
 
-            if (job.IsStopped || job.IsSetByUser || !snapshot.WasDeployed(job))
+            if (job.IsStopped || job.IsSetByUser || !job.IsDeployed)
             {
                 overrides.Remarks.Add(DescribeKept(job));
             }

@@ -128,7 +128,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         {
             RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
             RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
-            RolloutAction.Change change => ChangeVersionsAsync(change, deployment, cancel),
+            RolloutAction.Change change => ChangeVersionsAsync(change, deployment, state, cancel),
             RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
             RolloutAction.SetTarget change => SetTargetAsync(change, cancel),
             RolloutAction.Replan replan => registry.ReplanDeploymentAsync(deployment, replan.Steps, cancel),
@@ -206,11 +206,18 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
     /// Returns the last index if it creates several units, because the scheduler must see them together: a timer or socket would start
     /// without its service. Otherwise it returns 0, because the batch has claimed these units already.
     /// </summary>
-    private async Task<ulong> ChangeVersionsAsync(RolloutAction.Change change, Deployment deployment, CancellationToken cancel)
+    private async Task<ulong> ChangeVersionsAsync(
+        RolloutAction.Change change, Deployment deployment, ClusterState state, CancellationToken cancel)
     {
         if (deployment.Plan.App is { } app)
         {
             await registry.SetAppAsync(change.Units.Where(unit => unit.Present is null).Select(unit => unit.Unit), app, cancel);
+        }
+        else if (deployment.Plan.Secret is null)
+        {
+            // This comes before the files, so that no machine takes their units for those of 'start'.
+            var written = change.Units.Where(unit => unit.Next is not null).Select(unit => unit.Unit);
+            await registry.MarkDeployedAsync(written.Where(unit => state.Jobs.GetValueOrDefault(unit)?.IsDeployed != true), cancel);
         }
 
         var indexes = new ConcurrentQueue<ulong>();

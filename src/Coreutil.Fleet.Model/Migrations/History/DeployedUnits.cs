@@ -1,0 +1,26 @@
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Migrations.History;
+
+/// <summary>
+/// Finds <see cref="Job.IsDeployed"/> in the history, because engines up to 0.7.0 have stored it only for the units of an application. Each
+/// deployment is read once, so that a later unit of <c>start</c> does not count just because it has the name of a deployed one.
+/// </summary>
+public static class DeployedUnits
+{
+    /// <summary>Returns the deployments whose units may lack the mark.</summary>
+    public static Deployment[] FindUnread(RegistrySnapshot snapshot) =>
+    [
+        .. snapshot.Deployments.Values.Where(one => one is { HasMarkedUnits: false, Progress.IsOver: true })
+            .Where(one => one.Plan is { App: null, Secret: null }),
+    ];
+
+    /// <summary>Returns the units of these deployments that lack the mark.</summary>
+    public static IEnumerable<string> FindUnmarked(IEnumerable<Deployment> deployments, RegistrySnapshot snapshot)
+    {
+        var named = deployments.SelectMany(one => one.Plan.Files?.Keys ?? one.Plan.Steps.Select(step => step.Unit)).ToHashSet();
+        var jobs = snapshot.Jobs.Values.Where(job => !job.IsDeployed && (named.Contains(job.Name) || named.Contains(job.Service)));
+        return jobs.Select(job => job.Name);
+    }
+}
