@@ -48,30 +48,47 @@ public static class AdmissionRules
         (new ProgramPathRule(), ErrorCode.NoMachine),
     ];
 
-    /// <summary>A violation that exists already is only a warning, so that such a cluster can still be deployed and repaired.</summary>
+    // These rules of data warn of a violation that the cluster has already. The list takes no new line.
+    private static readonly Type[] _warningRules =
+    [
+        typeof(LiveDataRule), typeof(AppDataRule), typeof(FormerAppRule), typeof(SharedDataRule), typeof(SplitDataRule), typeof(BackupRule),
+    ];
+
+    /// <summary>A violation that exists already refuses nothing, so that such a cluster can still be deployed and repaired.</summary>
     public static Verdict Judge(Proposal proposal)
     {
         var after = Outcome.After(proposal);
         var before = new Lazy<Outcome>(() => Outcome.Before(proposal));
-        var warnings = new List<string>();
+        var (warnings, notes) = (new List<string>(), new List<string>());
         foreach (var (rule, code) in _rules)
         {
             var known = new Lazy<HashSet<string>>(() => [.. rule.Find(before.Value).Select(violation => violation.Key)]);
-            var tolerated = new List<string>();
+            var tolerated = new List<Violation>();
             foreach (var violation in rule.Find(after))
             {
-                bool isNew = violation.Weight == Weight.IfNew && !known.Value.Contains(violation.Key);
-                if (isNew || violation.Weight == Weight.Always)
+                if (Refuses(violation, known, proposal))
                 {
                     return new(violation.Text) { Unit = violation.Unit, Code = code };
                 }
 
-                tolerated.Add(violation.Text);
+                tolerated.Add(violation);
             }
 
-            warnings.AddRange(tolerated.Distinct().Take(rule.MostWarnings));
+            foreach (var violation in tolerated.DistinctBy(one => one.Text).Take(rule.MostTexts))
+            {
+                bool isWarning = violation.Weight == Weight.Warning || _warningRules.Contains(rule.GetType());
+                (isWarning ? warnings : notes).Add(violation.Text);
+            }
         }
 
-        return new() { Warnings = [.. warnings.Distinct()] };
+        return new() { Warnings = [.. warnings.Distinct()], Notes = [.. notes.Distinct()] };
     }
+
+    private static bool Refuses(Violation violation, Lazy<HashSet<string>> known, Proposal proposal) => violation.Weight switch
+    {
+        Weight.Always => true,
+        Weight.IfNew => !known.Value.Contains(violation.Key),
+        Weight.IfNewUnlessRollback => !proposal.IsRollback && !known.Value.Contains(violation.Key),
+        _ => false,
+    };
 }

@@ -14,8 +14,13 @@ public sealed record Verdict(string? Refusal = null)
     /// <summary>Set if the command only has to wait.</summary>
     public Blocker? Blocker { get; init; }
 
+    /// <summary>Those of the rules of data.</summary>
     public string[] Warnings { get => field ?? []; init; }
 
-    /// <summary>Returns the first refusal of the two, or else the warnings of both.</summary>
-    public Verdict And(Verdict next) => Refusal is null ? next with { Warnings = [.. Warnings.Union(next.Warnings)] } : this;
+    /// <summary>What the user may ignore without harm.</summary>
+    public string[] Notes { get => field ?? []; init; }
+
+    /// <summary>Returns the first refusal of the two, or else the warnings and notes of both.</summary>
+    public Verdict And(Verdict next) =>
+        Refusal is null ? next with { Warnings = [.. Warnings.Union(next.Warnings)], Notes = [.. Notes.Union(next.Notes)] } : this;
 }

@@ -139,6 +139,9 @@ public sealed record MoveReport(
 {
     /// <summary>What is down while the machines are off, or null.</summary>
     public string[]? Warnings { get; init; }
+
+    /// <summary>What else the drain would do, or null.</summary>
+    public string[]? Notes { get; init; }
 }
 
 [JsonSourceGenerationOptions(

@@ -9,7 +9,7 @@ namespace Coreutil.Fleet.Api;
 
 /// <summary>
 /// Judges each pair of a secret's value and a <see cref="SecretUse"/>, whichever of the two a command changes. A pair that is invalid
-/// already gets only a warning, so that the cluster can still be deployed and repaired.
+/// already gets only a note, so that the cluster can still be deployed and repaired.
 /// </summary>
 /// <param name="key">Without it no stored value can be read, and so none is refused.</param>
 internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvider time)
@@ -23,7 +23,9 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
         {
             if (await OpenAsync(proposal.Before.CurrentSecret(uses.Key), cancel) is { } value)
             {
-                verdict = verdict.And(Judge(uses, value, use => IsPresent(use) || ServesOtherHost(use, uses, value)));
+                verdict = verdict.And(Judge(uses, value, IsTolerated));
+
+                bool IsTolerated(SecretUse use) => IsPresent(use) || (proposal.IsRollback && ServesOtherHost(use, uses, value));
             }
         }
 
@@ -86,7 +88,7 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
         return await RegistryCall.RunAsync(key.OpenAsync(version, stored, cancel));
     }
 
-    /// <summary>A unit whose certificate lacks one of its hosts still works on the others.</summary>
+    /// <summary>A stored file whose certificate lacks one of its hosts still works on the others.</summary>
     private static bool ServesOtherHost(SecretUse use, IEnumerable<SecretUse> uses, byte[] value) =>
         use.Site is not null && uses.Any(other => other.Site == use.Site && Test(other, value).Refusal is null);
 
@@ -96,7 +98,7 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
         foreach (var use in uses)
         {
             var own = Test(use, value);
-            verdict = verdict.And(own.Refusal is { } fault && isTolerated(use) ? new() { Warnings = [fault] } : own);
+            verdict = verdict.And(own.Refusal is { } fault && isTolerated(use) ? new() { Notes = [fault] } : own);
         }
 
         return verdict;
@@ -106,7 +108,7 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
     {
         try
         {
-            return new() { Warnings = use.Check(value) is { } doubt ? [$"the secret {use.Secret} in {use.Reader} {doubt}"] : [] };
+            return new() { Notes = use.Check(value) is { } doubt ? [$"the secret {use.Secret} in {use.Reader} {doubt}"] : [] };
         }
         catch (InvalidDataException invalid)
         {

@@ -11,7 +11,7 @@ namespace Coreutil.Fleet.Api;
 
 /// <summary>One place that reads a secret, with the test for its value. A new setting that reads one gets a line here.</summary>
 /// <param name="Reader">Names the unit and the setting. A use stays the same as long as this does.</param>
-/// <param name="Check">Throws <see cref="InvalidDataException"/> for a value that cannot work. Returns a warning, or null.</param>
+/// <param name="Check">Throws <see cref="InvalidDataException"/> for a value that cannot work. Returns a note, or null.</param>
 internal sealed record SecretUse(string Secret, string Reader, Func<byte[], string?> Check)
 {
     /// <summary>For one host of a certificate: its service. Otherwise null.</summary>

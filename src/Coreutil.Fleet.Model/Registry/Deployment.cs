@@ -21,6 +21,9 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     /// <summary>In the answer to a request: the warnings of the rules of admission.</summary>
     public string[]? Warnings { get; init; }
 
+    /// <summary>In the answer to a request: what those rules have found that the user may ignore without harm.</summary>
+    public string[]? AdmissionNotes { get; init; }
+
     /// <summary>In the answer to a request for them: the texts of <see cref="DeployPlan.Hashes"/>.</summary>
     public Dictionary<string, string>? Texts { get; init; }
 

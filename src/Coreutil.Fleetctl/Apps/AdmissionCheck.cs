@@ -2,13 +2,14 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Apps;
 
 /// <summary>Asks the cluster about a whole command, before that uploads or changes anything.</summary>
 public static class AdmissionCheck
 {
-    /// <summary>Prints the warnings.</summary>
+    /// <summary>Prints the warnings and notes.</summary>
     /// <exception cref="FleetApiException">The command is refused.</exception>
     public static async Task AskAsync(IFleetApi api, AppletContext context, AdmissionRequest request, CancellationToken cancel)
     {
@@ -19,6 +20,7 @@ public static class AdmissionCheck
         }
 
         await WarnAsync(context, verdict.Warnings);
+        context.Error.Note(verdict.Notes);
     }
 
     public static async Task WarnAsync(AppletContext context, string[]? warnings)

@@ -6,6 +6,7 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
@@ -71,6 +72,13 @@ internal static class DestroyCommand
         }
 
         await AdmissionCheck.AskAsync(api, context, new() { Remove = [.. units.Select(UnitName.Mangle)] }, cancel);
+        await DeleteAsync(api, context, units, atOnce, cancel);
+        return ExitCode.Success;
+    }
+
+    private static async Task DeleteAsync(
+        IFleetApi api, AppletContext context, IEnumerable<string> units, int atOnce, CancellationToken cancel)
+    {
         var unknown = new List<string>();
         foreach (string[] names in units.Select(UnitName.Mangle).Chunk(atOnce))
         {
@@ -94,8 +102,6 @@ internal static class DestroyCommand
         }
 
         await UnitTargets.TellUnknownAsync(context, unknown, cancel);
-
-        return ExitCode.Success;
     }
 
     /// <summary>Cancels the application's earlier commands. Returns true if nothing but those was left of it.</summary>
@@ -111,6 +117,8 @@ internal static class DestroyCommand
     private static async Task<int> DestroyAppAsync(
         IFleetApi api, AppletContext context, AppUnits app, string[] words, CancellationToken cancel)
     {
+        await AdmissionCheck.AskAsync(api, context, new() { Remove = [.. app.Select(words)] }, cancel);
+
         // A deployment would go on to create its remaining units.
         var deployments = words.Length == 0 ? await api.Operations.ListDeploymentsAsync(cancel) : [];
         if (deployments.LastOrDefault(one => one.Plan.App == app.Name) is { Progress: { IsOver: false, IsCommitted: false } } last)
@@ -130,7 +138,7 @@ internal static class DestroyCommand
         var turns = app.Select(words).GroupBy(name => AppRemoval.TurnOf(name, settings.GetValueOrDefault(name, ApplicationSettings.None)));
         foreach (var units in turns.OrderBy(turn => turn.Key))
         {
-            await RunAsync(api, context, [.. units], AtOnce, cancel);
+            await DeleteAsync(api, context, units, AtOnce, cancel);
         }
 
         await TellStayingAsync(context, staying);
@@ -139,7 +147,6 @@ internal static class DestroyCommand
 
     private static async Task<int> EndPreviewAsync(IFleetApi api, AppletContext context, AppUnits app, string id, CancellationToken cancel)
     {
-        await AdmissionCheck.AskAsync(api, context, new() { Remove = [.. app.Select([])] }, cancel);
         var first = await new WaitingLine(api, context).SendAsync(() => EndAsync(cancel), cancel);
         if (first.IsRemoved && (await api.Operations.ListAppsAsync(cancel)).Any(other => other.Name == app.Name))
         {
@@ -149,7 +156,7 @@ internal static class DestroyCommand
         var end = await new OperationWatch(context, "The removal continues in the cluster.")
             .UntilAsync(EndAsync, one => one.IsRemoved ? null : "the preview is being removed", _timeout, cancel);
         await context.Out.WriteAsync(string.Concat(app.Select([]).Select(unit => $"Destroyed {unit}\n")));
-        await AdmissionCheck.WarnAsync(context, end.Warnings);
+        context.Error.Note(end.Warnings);
         await context.Error.WriteLineAsync($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
         await TellStayingAsync(context, await FindStayingAsync(api, app.Name, units: [], cancel));
         return ExitCode.Success;

@@ -7,6 +7,7 @@ using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 
@@ -80,6 +81,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
             report = report with { Stays = report.Stays.RemoveAll(stay => moved.Contains(stay.Unit)) };
             await TellPlanAsync(report);
             await AdmissionCheck.WarnAsync(context, moved.Count == 0 ? report.Warnings : await ListOutagesAsync(ids, [.. moved]));
+            context.Error.Note(report.Notes);
             await TellStaysAsync(report.Stays.Select(stay => OperationStep.Skip(stay.Unit, stay.Reason)));
             return MoveStatus.WhyNotEmpty(report) is { } left ? throw new FleetApiException(left.Text) : ExitCode.Success;
         }

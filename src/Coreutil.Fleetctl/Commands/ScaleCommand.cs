@@ -8,6 +8,7 @@ using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Older;
 using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
@@ -95,6 +96,7 @@ internal static class ScaleCommand
         var trial = hasEngine ? await api.Operations.BeginAsync(scale with { IsDryRun = true }, cancel) : null;
         var steps = trial?.Steps ?? await OlderScale.PlanAsync(api, template, count, hasFile: local is not null, cancel);
         await AdmissionCheck.WarnAsync(context, trial?.Warnings);
+        context.Error.Note(trial?.Notes);
         var units = steps.ToLookup(step => step.Action, step => step.Unit);
         await TellPlanAsync(context, units, $"{template} is already scaled to {count}", request.IsDryRun);
         if (request.IsDryRun)

@@ -8,10 +8,10 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Secrets;
-using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
@@ -163,7 +163,7 @@ internal static class SecretCommand
     {
         try
         {
-            await AdmissionCheck.WarnAsync(context, (await api.Secrets.SetSecretsAsync(trial, cancel)).Warnings);
+            context.Error.Note((await api.Secrets.SetSecretsAsync(trial, cancel)).AdmissionNotes);
         }
         catch (FleetApiException refused) when (refused.Code != ErrorCode.SecretInvalid)
         {

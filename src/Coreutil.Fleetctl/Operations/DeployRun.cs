@@ -8,6 +8,7 @@ using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 
 namespace Coreutil.Fleetctl.Operations;
@@ -64,6 +65,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     {
         _answer = deployment;
         await AdmissionCheck.WarnAsync(context, deployment.Warnings);
+        context.Error.Note(deployment.AdmissionNotes);
         await TellNotesAsync(deployment, request);
         if (!deployment.Plan.HasChanges)
         {

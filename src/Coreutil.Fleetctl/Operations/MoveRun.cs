@@ -5,6 +5,7 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 
 namespace Coreutil.Fleetctl.Operations;
@@ -28,6 +29,7 @@ public sealed class MoveRun(
         var request = new OperationRequest(OperationKind.Drain) { Machines = ids, Limits = limits };
         var begun = await new WaitingLine(api, context).SendAsync(() => api.Operations.BeginAsync(request, cancel), cancel);
         await AdmissionCheck.WarnAsync(context, begun.Warnings);
+        context.Error.Note(begun.Notes);
         var follower = Follow("The drain continues in the cluster until 'fleetctl undrain'.", step => ids.Contains(step.From));
         var status = await follower.FollowAsync(limit => api.Operations.ReadAsync(begun.Id, limit), cancel);
         return status.Reason switch

@@ -10,6 +10,7 @@ using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
@@ -202,6 +203,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         }
 
         await AdmissionCheck.WarnAsync(context, verdict.Warnings);
+        context.Error.Note(verdict.Notes);
     }
 
     /// <summary>Returns null for a missing or faulty file. The creation of its unit reports that, if it needs the file.</summary>

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Admission.Guests;
 internal sealed class GuestRule : IAdmissionRule
 {
     /// <summary>Each warning names another thing.</summary>
-    public int MostWarnings => int.MaxValue;
+    public int MostTexts => int.MaxValue;
 
     public IEnumerable<Violation> Find(Outcome outcome)
     {

@@ -4,7 +4,7 @@ namespace Coreutil.Fleet.Admission.Proposals;
 internal interface IAdmissionRule
 {
     /// <summary>The instances of a large service all have the same fault.</summary>
-    int MostWarnings => 10;
+    int MostTexts => 10;
 
     /// <summary>
     /// Returns the violations in which a changed unit takes part. Each submit calls this, so it looks at the other units only if a changed
@@ -23,11 +23,18 @@ internal sealed record Violation(string Key, string Text, string? Unit = null)
 
 internal enum Weight
 {
-    /// <summary>Refuses the command, unless the cluster has the violation already. Then it is a warning.</summary>
+    /// <summary>Refuses the command, unless the cluster has the violation already. Then the command adds no harm, and goes on.</summary>
     IfNew,
+
+    /// <summary>The same, but a rollback goes on too, because nobody can add a line to its stored files.</summary>
+    IfNewUnlessRollback,
 
     /// <summary>Refuses the command, because the change itself does the harm.</summary>
     Always,
 
+    /// <summary>The user may ignore it without harm.</summary>
+    Note,
+
+    /// <summary>Only for the rules of data that have it. Any other harm is refused.</summary>
     Warning,
 }

@@ -16,6 +16,9 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
 
     public ProposalKind Kind { get; init; }
 
+    /// <summary>The deployment brings stored files back.</summary>
+    public bool IsRollback { get; init; }
+
     /// <summary>The application of a deployment, or null.</summary>
     public string? App { get; init; }
 

@@ -22,15 +22,16 @@ internal sealed class ConnectRule : IAdmissionRule
 
     private static bool HasPort(Job? job) => job?.Requirements.Service.EndpointPort is not null;
 
-    /// <summary>A unit that is started alone may come before what it needs, so only a deployment is refused.</summary>
     private static IEnumerable<Violation> FindUnreachable(Outcome outcome, ILookup<string, Job> services) =>
         from job in outcome.Changed
         from connection in job.Application.Connections
-        let reason = WhyUnreachable(services[connection.Service].FirstOrDefault(), job.App)
+        let target = services[connection.Service].FirstOrDefault()
+        let reason = WhyUnreachable(target, job.App)
         where reason is not null
         select new Violation($"{job.Service} {connection.Service}", $"{job.Name}: Connect={connection} {reason}", job.Name)
         {
-            Weight = outcome.Proposal.IsDeployment ? Weight.IfNew : Weight.Warning,
+            // A unit that is started alone may come before what it needs, but must not reach the data of another application.
+            Weight = outcome.Proposal.IsDeployment || target is not null ? Weight.IfNew : Weight.Note,
         };
 
     private static IEnumerable<Violation> FindAbandoned(Outcome outcome, ILookup<string, Job> services)
@@ -42,7 +43,7 @@ internal sealed class ConnectRule : IAdmissionRule
             from connection in job.Application.Connections
             where job.TargetState != TargetState.Inactive && gone.Contains(connection.Service)
             let text = $"{job.Service} has Connect={connection}, which reaches nothing until {connection.Service} runs again"
-            select new Violation(text, text) { Weight = Weight.Warning };
+            select new Violation(text, text) { Weight = Weight.Note };
     }
 
     private static string? WhyUnreachable(Job? target, string? app)

@@ -12,7 +12,7 @@ internal sealed class ContainerEngineRule : IAdmissionRule
         var containers = outcome.Changed.Where(job => job.Application.Container is not null && job.TargetState != TargetState.Inactive);
         foreach (var job in containers.DistinctBy(job => (job.Service, job.Unit.Hash)))
         {
-            // fleetctl has a warning of its own for a cluster without any engine.
+            // fleetctl itself tells of a cluster without any engine.
             var machines = Array.FindAll(outcome.MachinesFor(job), machine => machine.ContainerEngine is not null);
             string?[] lacks = Array.ConvertAll(machines, machine => Placement.FindLackOfEngine(job.Application.Container, machine));
             if (lacks.Length == 0 || lacks.Any(lack => lack is null))
@@ -23,7 +23,7 @@ internal sealed class ContainerEngineRule : IAdmissionRule
             string cause = $"{job.Name} fits no machine. Machine({machines[0].Id}): {lacks[0]}";
             yield return new($"{job.Service} {lacks[0]}", $"{cause}: change that line, or add such a machine", job.Name)
             {
-                Weight = outcome.Proposal.IsDeployment && !job.IsGlobal ? Weight.IfNew : Weight.Warning,
+                Weight = outcome.Proposal.IsDeployment && !job.IsGlobal ? Weight.IfNew : Weight.Note,
             };
         }
     }

@@ -27,7 +27,7 @@ internal sealed class IngressPortRule : IAdmissionRule
                 string remedy = setting == "Port" ? "Port=auto" : "Port= with the container's port";
                 yield return new($"{job.Service} {port}", $"{cause}: replace it by {remedy} and Route=https://HOST in [X-Fleet]", job.Name)
                 {
-                    Weight = failsEverywhere && job.TargetState == TargetState.Launched ? Weight.IfNew : Weight.Warning,
+                    Weight = failsEverywhere && job.TargetState == TargetState.Launched ? Weight.IfNew : Weight.Note,
                 };
             }
         }

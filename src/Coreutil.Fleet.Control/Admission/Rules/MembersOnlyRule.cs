@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Admission.Rules;
 
-/// <summary>Warns if <c>MembersOnly=</c> takes a global unit off a worker, because the plan of a deployment has no step for that.</summary>
+/// <summary>Says if <c>MembersOnly=</c> takes a global unit off a worker, because the plan of a deployment has no step for that.</summary>
 internal sealed class MembersOnlyRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome) =>
@@ -12,5 +12,5 @@ internal sealed class MembersOnlyRule : IAdmissionRule
         from state in outcome.Proposal.Before.StatesOf(job.Name)
         where outcome.Proposal.Before.Machines.GetValueOrDefault(state.MachineId) is { IsMember: false }
         let text = $"{job.Name} stops on Machine({state.MachineId}), because it has MembersOnly=true"
-        select new Violation(text, text) { Weight = Weight.Warning };
+        select new Violation(text, text) { Weight = Weight.Note };
 }

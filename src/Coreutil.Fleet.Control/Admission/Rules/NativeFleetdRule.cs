@@ -16,7 +16,7 @@ internal sealed class NativeFleetdRule : IAdmissionRule
         }
 
         // A script may submit or start a unit that then waits for the installation.
-        var weight = outcome.Proposal.IsDeployment ? Weight.IfNew : Weight.Warning;
+        var weight = outcome.Proposal.IsDeployment ? Weight.IfNew : Weight.Note;
         foreach (var job in outcome.Changed.Where(job => job.Application.Used is not null).DistinctBy(job => (job.Service, job.Unit.Hash)))
         {
             foreach (var (role, candidates) in RolesOf(job, machines))

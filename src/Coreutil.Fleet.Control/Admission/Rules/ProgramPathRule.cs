@@ -24,7 +24,7 @@ internal sealed partial class ProgramPathRule : IAdmissionRule
                 var lacking = Array.FindAll(outcome.MachinesFor(job), machine => machine.LackingPaths.Contains(path));
                 if (lacking.Length > 0)
                 {
-                    yield return new($"{job.Service} {path}", Describe(job, path, lacking), job.Name) { Weight = Weight.Warning };
+                    yield return new($"{job.Service} {path}", Describe(job, path, lacking), job.Name) { Weight = Weight.Note };
                 }
             }
         }

@@ -102,10 +102,11 @@ internal sealed class OperationRequests(OperationContext context)
         var intent = scale is null ? new("a rebalance", Claims.OfMove(moved, state)) : Intent.Of(scale);
         return new(intent, async cancel =>
         {
-            string[]? warnings = scale is null ? null : UnitAdmission.Enforce(await new UnitAdmission(context).JudgeAsync(scale, cancel));
+            var verdict = scale is null ? new() : await new UnitAdmission(context).JudgeAsync(scale, cancel);
+            var (warnings, notes) = UnitAdmission.Enforce(verdict);
             if (request.IsDryRun)
             {
-                return (new(operation.Id, request.Kind, OperationPhase.Done, planned) { Warnings = warnings }, []);
+                return (new(operation.Id, request.Kind, OperationPhase.Done, planned) { Warnings = warnings, Notes = notes }, []);
             }
 
             await RegistryCall.RunAsync(() => context.Registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
@@ -114,7 +115,7 @@ internal sealed class OperationRequests(OperationContext context)
                 await AwaitInstancesAsync([.. planned.Where(step => step.Action == StepAction.Create).Select(step => step.Unit)], cancel);
             }
 
-            return (OperationStatuses.Of(operation, snapshot) with { Warnings = warnings }, planned);
+            return (OperationStatuses.Of(operation, snapshot) with { Warnings = warnings, Notes = notes }, planned);
         });
     }
 

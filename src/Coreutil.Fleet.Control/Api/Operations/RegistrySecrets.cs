@@ -165,7 +165,7 @@ public sealed class RegistrySecrets(
         var deployment = planner?.Plan(verdict, time.GetUtcNow(), Requester.Name)
             ?? new(Number: 0, new(time.GetUtcNow(), request.Pace, Steps: []), DeployProgress.Start)
             {
-                Warnings = UnitAdmission.Enforce(verdict),
+                AdmissionNotes = UnitAdmission.Enforce(verdict).Notes,
             };
         if (request.IsDryRun)
         {

@@ -109,6 +109,7 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         var proposal = new Proposal(snapshot, [.. covered.ExceptBy(removed, job => job.Name)])
         {
             Kind = ProposalKind.Deployment,
+            IsRollback = order.Undone is not null,
             App = order.App,
             Removed = removed,
             Renamed = renames.ToDictionary(rename => rename.New.Name, rename => rename.Old.Name),

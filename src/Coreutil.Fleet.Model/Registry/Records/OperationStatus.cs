@@ -27,6 +27,9 @@ public sealed record OperationStatus(
     /// <summary>In the answer to a request: the warnings of the rules of admission.</summary>
     public string[]? Warnings { get; init; }
 
+    /// <summary>In the answer to a request: what the user may ignore without harm.</summary>
+    public string[]? Notes { get; init; }
+
     /// <summary>A stop in the cluster waits for requests. That wait has its own limit, so a client's timeout should not count it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsDraining { get; init; }

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
 
@@ -44,6 +45,7 @@ internal static class DeployTrial
         }
 
         await AdmissionCheck.WarnAsync(context, verdict.Warnings);
+        context.Error.Note(verdict.Notes);
     }
 
     private static StoredUnit Store(string name, UnitFile file)

@@ -37,7 +37,7 @@ public sealed class AddressRulesTests
     [Theory]
     [InlineData("PublishPort=80:80", "", null, Ruling.Refused)]
     [InlineData("PublishPort=80:80", "", "it is down", Ruling.Accepted)]
-    [InlineData("Network=host", "Port=80", null, Ruling.Warned)]
+    [InlineData("Network=host", "Port=80", null, Ruling.Noted)]
     [InlineData("", "Port=80", null, Ruling.Accepted)]
     public void A_working_ingress_holds_its_ports(string lines, string demands, string? error, Ruling expected)
     {
@@ -48,7 +48,7 @@ public sealed class AddressRulesTests
 
     [Theory]
     [InlineData(ProposalKind.Deployment, Ruling.Refused)]
-    [InlineData(ProposalKind.Command, Ruling.Warned)]
+    [InlineData(ProposalKind.Command, Ruling.Noted)]
     [InlineData(ProposalKind.SingleUnit, Ruling.Accepted)]
     [InlineData(ProposalKind.FilesOnly, Ruling.Accepted)]
     public void Only_a_deployment_needs_the_port_that_it_connects_to(ProposalKind kind, Ruling expected)
@@ -71,8 +71,8 @@ public sealed class AddressRulesTests
 
     [Theory]
     [InlineData("db@1.service", TargetState.Launched, Ruling.Accepted)]
-    [InlineData("db@1.service db@2.service", TargetState.Launched, Ruling.Warned)]
-    [InlineData("db@1.service db@2.service", TargetState.Loaded, Ruling.Warned)]
+    [InlineData("db@1.service db@2.service", TargetState.Launched, Ruling.Noted)]
+    [InlineData("db@1.service db@2.service", TargetState.Loaded, Ruling.Noted)]
     [InlineData("db@1.service db@2.service", TargetState.Inactive, Ruling.Accepted)]
     public void A_loaded_client_is_named_when_its_last_instance_goes(string removed, TargetState client, Ruling expected)
     {

@@ -13,7 +13,7 @@ public sealed class MachineRulesTests
 
     [Theory]
     [InlineData(ProposalKind.Deployment, "m1", Ruling.Refused)]
-    [InlineData(ProposalKind.Command, "m1", Ruling.Warned)]
+    [InlineData(ProposalKind.Command, "m1", Ruling.Noted)]
     [InlineData(ProposalKind.Deployment, "m2", Ruling.Accepted)]
     public void Only_a_start_may_wait_for_the_upgrade_of_the_machines_that_it_selects(ProposalKind kind, string name, Ruling expected)
     {
@@ -33,8 +33,8 @@ public sealed class MachineRulesTests
     }
 
     [Theory]
-    [InlineData("ExecStop=-/usr/bin/etcdctl rm /a", "m1", Ruling.Warned)]
-    [InlineData("ExecStart=/bin/sh -c 'true;\\\n /usr/bin/etcdctl ls'", "m1", Ruling.Warned)]
+    [InlineData("ExecStop=-/usr/bin/etcdctl rm /a", "m1", Ruling.Noted)]
+    [InlineData("ExecStart=/bin/sh -c 'true;\\\n /usr/bin/etcdctl ls'", "m1", Ruling.Noted)]
     [InlineData("ExecStop=/usr/bin/etcdctl rm /a", "m2", Ruling.Accepted)]
     [InlineData("ExecStop=etcdctl rm /a", "m1", Ruling.Accepted)]
     [InlineData("ExecStop=/usr/bin/etcdctl3 del /a", "m1", Ruling.Accepted)]
@@ -58,9 +58,9 @@ public sealed class MachineRulesTests
 
     [Theory]
     [InlineData("m1", "db", TargetState.Launched, Ruling.Refused)]
-    [InlineData("m1", "db", TargetState.Loaded, Ruling.Warned)]
+    [InlineData("m1", "db", TargetState.Loaded, Ruling.Noted)]
     [InlineData("m2", "db", TargetState.Launched, Ruling.Accepted)]
-    [InlineData("m1", "absent", TargetState.Launched, Ruling.Warned)]
+    [InlineData("m1", "absent", TargetState.Launched, Ruling.Noted)]
     public void A_published_port_is_judged_on_the_machine_of_the_peer(string ingress, string peer, TargetState target, Ruling expected)
     {
         _cluster.ChangeMachines(ingress, machine => machine with { Ingress = new(80, 443, HasAcme: false) });

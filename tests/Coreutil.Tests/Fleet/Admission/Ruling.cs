@@ -6,6 +6,7 @@ namespace Coreutil.Tests.Fleet.Admission;
 public enum Ruling
 {
     Accepted,
+    Noted,
     Warned,
     Refused,
 }
@@ -21,6 +22,11 @@ internal static class Rulings
             return Ruling.Refused;
         }
 
-        return verdict.Warnings.Any(warning => warning.Contains(words, StringComparison.Ordinal)) ? Ruling.Warned : Ruling.Accepted;
+        if (verdict.Warnings.Any(warning => warning.Contains(words, StringComparison.Ordinal)))
+        {
+            return Ruling.Warned;
+        }
+
+        return verdict.Notes.Any(note => note.Contains(words, StringComparison.Ordinal)) ? Ruling.Noted : Ruling.Accepted;
     }
 }

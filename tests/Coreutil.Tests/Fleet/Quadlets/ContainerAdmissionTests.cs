@@ -23,10 +23,10 @@ public sealed class ContainerAdmissionTests
 
     [Theory]
     [InlineData("PublishPort=443:80\n[X-Fleet]\nMachineID=front", "^refused: .*PublishPort=443 collides with the ingress .*Route=")]
-    [InlineData("PublishPort=80:80", "^warned: .*collides with the ingress")]
+    [InlineData("PublishPort=80:80", "^noted: .*collides with the ingress")]
     [InlineData("PublishPort=80:80\n[X-Fleet]\nMachineID=podman", "^$")]
     [InlineData("PublishPort=443:443/udp\nPublishPort=81:80\n[X-Fleet]\nPort=80", "^$")]
-    [InlineData("Network=host\n[X-Fleet]\nPort=80\nMachineID=front", "^warned: .* Port=80 collides")]
+    [InlineData("Network=host\n[X-Fleet]\nPort=80\nMachineID=front", "^noted: .* Port=80 collides")]
     [InlineData("Timezone=local\n[X-Fleet]\nMachineID=front", "^refused: .*Timezone= needs Podman")]
     [InlineData("Timezone=local", "^$")]
     [InlineData("Notify=healthy\n[X-Fleet]\nMachineID=front", "^$")]
@@ -96,6 +96,7 @@ public sealed class ContainerAdmissionTests
     private static string Judge(Proposal proposal)
     {
         var verdict = AdmissionRules.Judge(proposal with { Kind = ProposalKind.Deployment });
-        return verdict.Refusal is { } refusal ? $"refused: {refusal}" : string.Concat(verdict.Warnings.Select(text => $"warned: {text}"));
+        var texts = verdict.Warnings.Select(text => $"warned: {text}").Concat(verdict.Notes.Select(text => $"noted: {text}"));
+        return verdict.Refusal is { } refusal ? $"refused: {refusal}" : string.Concat(texts);
     }
 }

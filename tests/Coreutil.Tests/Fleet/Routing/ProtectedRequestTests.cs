@@ -7,6 +7,7 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Tests.Fleet.Admission;
 
 namespace Coreutil.Tests.Fleet.Routing;
 
@@ -53,16 +54,79 @@ public sealed class ProtectedRequestTests
     }
 
     [Theory]
-    [InlineData("app", "a.test 192.0.2.1", Open, "^http://192.0.2.1/admin reaches app.service without the password")]
-    [InlineData("app", "moved.test", Open, "^http://moved.test/admin reaches app.service without the password")]
-    [InlineData("staff", "a.test/manage", Team, "^http://a.test/admin loses its password")]
-    [InlineData("blog", "a.test/administration", "", "^$")]
-    public void Another_way_around_gets_a_warning(string unit, string routes, string line, string warning)
+    [InlineData("app", "a.test 192.0.2.1", Open, "http://192.0.2.1/admin", "reaches app.service without the password")]
+    [InlineData("app", "moved.test", Open, "http://moved.test/admin", "reaches app.service without the password")]
+    [InlineData("staff", "a.test/manage", Team, "http://a.test/admin", "would lose its password")]
+    public void Another_way_around_is_refused_until_a_file_with_none_names_it(
+        string unit, string routes, string line, string address, string harm)
     {
-        var verdict = Judge(unit, routes, line);
+        var changed = SketchedCluster.Unit(unit, Site(routes, line));
+        var meant = SketchedCluster.Unit("app", Site(unit == "app" ? routes : "a.test", $"Route={address}\n{Open}"));
 
-        Assert.Null(verdict.Refusal);
-        Assert.Matches(warning, string.Concat(verdict.Warnings));
+        var verdict = _cluster.Judge(ProposalKind.Deployment, changed);
+
+        Assert.StartsWith($"{address} {harm}", verdict.Refusal, StringComparison.Ordinal);
+        Assert.Contains($"Route={address}", verdict.Refusal, StringComparison.Ordinal);
+        Assert.Null(_cluster.Judge(ProposalKind.Deployment, unit == "app" ? [meant] : [changed, meant]).Refusal);
+    }
+
+    [Fact]
+    public void A_path_that_only_begins_like_a_protected_one_is_no_way_around() =>
+        Assert.Equal(Ruling.Accepted, Judge("blog", "a.test/administration", "").About("password"));
+
+    [Fact]
+    public void A_rollback_may_drop_a_protected_route()
+    {
+        var old = SketchedCluster.Unit("staff", Site("a.test/manage", Team));
+
+        var verdict = AdmissionRules.Judge(new(_cluster.Registry, [old]) { Kind = ProposalKind.Deployment, IsRollback = true });
+
+        Assert.Equal(Ruling.Noted, verdict.About("http://a.test/admin would lose its password"));
+    }
+
+    [Theory]
+    [InlineData("staff.service", Team, Ruling.Refused)]
+    [InlineData("staff.service", Open, Ruling.Accepted)]
+    [InlineData("staff.service app.service", Team, Ruling.Accepted)]
+    public void A_destroyed_unit_leaves_no_protected_path_to_an_open_one(string units, string line, Ruling expected)
+    {
+        _cluster.Run("staff", Site("a.test/admin", line));
+
+        var verdict = AdmissionRules.Judge(new(_cluster.Registry, []) { Removed = units.Split(' ') });
+
+        Assert.Equal(expected, verdict.About("first deploy staff.service with RoutePassword=none"));
+    }
+
+    [Theory]
+    [InlineData("shop", "b.c.test", Ruling.Refused)]
+    [InlineData("staging", "b.c.test", Ruling.Accepted)]
+    [InlineData("staging", "c.test/admin", Ruling.Refused)]
+    public void Only_another_application_may_leave_its_host_to_a_wildcard(string app, string route, Ruling expected)
+    {
+        _cluster.Set(SketchedCluster.Unit("wide", Site("c.test *.c.test", Open), "shop"));
+        _cluster.Set(SketchedCluster.Unit("closed", Site(route, Team), app));
+
+        var verdict = AdmissionRules.Judge(new(_cluster.Registry, []) { Removed = ["closed.service"] });
+
+        Assert.Equal(expected, verdict.About("would lose its password"));
+    }
+
+    [Theory]
+    [InlineData("", Ruling.Refused)]
+    [InlineData(Open, Ruling.Accepted)]
+    public void A_new_password_covers_each_path_below_it_that_is_not_open_on_purpose(string line, Ruling expected)
+    {
+        _cluster.Run("api", Site("n.test/api", line));
+
+        Assert.Equal(expected, Judge("site", "n.test", Team).About("add RoutePassword=team to api.service, or RoutePassword=none"));
+    }
+
+    [Fact]
+    public void A_new_unit_is_not_refused_for_a_way_around_that_two_others_have()
+    {
+        _cluster.Run("app", Site("a.test b.test", Open));
+
+        Assert.Equal(Ruling.Noted, Judge("blog", "a.test/blog", "").About("http://b.test/admin reaches app.service"));
     }
 
     [Theory]

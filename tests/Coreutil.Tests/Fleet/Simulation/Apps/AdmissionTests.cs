@@ -102,7 +102,7 @@ public sealed class AdmissionTests : IDisposable
         _fleet.Start(Text("v1", Routed), "a", "b");
         _fleet.Start(Text("v1", $"{Routed}/c"), "c");
 
-        _fleet.Type($"deploy {_fleet.Folder(("b", Text("v2", Routed)))}").Says("WARNING: b.service: Route=http://a.test collides");
+        _fleet.Type($"deploy {_fleet.Folder(("b", Text("v2", Routed)))}").Says("Note: b.service: Route=http://a.test collides");
         _fleet.Expect(1, $"deploy {_fleet.Folder(("b", Text("v3", $"{Routed}\nRoute=http://a.test/c")))}").Says("of c.service");
     }
 
@@ -157,7 +157,7 @@ public sealed class AdmissionTests : IDisposable
 
         JudgeStart("db@1", apart).Refusal!.Says("the clients of Connect=db alternate");
         Assert.Single(JudgeStart("web@2", routed).Warnings).Says("the clients of Route=http://a.test alternate");
-        _fleet.Type("destroy db").Says("WARNING: client.service has Connect=db:5432, which reaches nothing");
+        _fleet.Type("destroy db").Says("Note: client.service has Connect=db:5432, which reaches nothing");
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed class AdmissionTests : IDisposable
 
         Assert.Throws<FleetApiException>(() => Plan("[X-Fleet-Container]\nImage=g\n[X-Fleet]\nGlobal=true\n")).Message.Says("would lose");
         Plan(Text("g", "Global=true\nMembersOnly=true"));
-        plan!.Warnings![^1].Says($"g.service stops on Machine({bare.Id})");
+        plan!.AdmissionNotes![^1].Says($"g.service stops on Machine({bare.Id})");
 
         void Plan(string text) => _fleet.Do(async cancel =>
             plan = await _fleet.OperationsOn(() => registry).DeployAsync(new([new("g.service", text)], pace, IsDryRun: true), cancel));

@@ -114,6 +114,12 @@ public sealed class RoutePasswordTests : IDisposable
         var kept = table.Addresses.SingleOrDefault(one => one.Route.Address == address);
         Assert.Equal(isKept ? "one" : null, kept is null ? null : RouteAccess.Of(kept, table).Secret);
 
+        if (isKept)
+        {
+            _fleet.Expect(1, "destroy admin").Says("first deploy admin.service with RoutePassword=none");
+            _fleet.Type($"deploy {Site("admin", address, "none")}");
+        }
+
         _fleet.Type("destroy admin");
         Assert.Equal(wide, Assert.Single(new RoutingTable(_fleet.Registry).Addresses).Route.Address);
     }

@@ -41,8 +41,8 @@ public sealed class SecretPairTests : IDisposable
         _fleet.SetSecret("s", "word");
         _fleet.Start(Text("v1", Site), "web");
 
-        _fleet.Type($"deploy {_fleet.Files(("web", Text("v2", Site)))}").Says("WARNING: RoutePassword= of web.service could not");
-        _fleet.SetSecret("s", "other").Says("WARNING: RoutePassword=");
+        _fleet.Type($"deploy {_fleet.Files(("web", Text("v2", Site)))}").Says("Note: RoutePassword= of web.service could not");
+        _fleet.SetSecret("s", "other").Says("Note: RoutePassword=");
         _fleet.SetSecret("s", "ann: word").Says("has a blank beside a colon");
         _fleet.SetSecret("s", "").Says("closed to everybody");
         _fleet.SetSecret("s", "word", code: 1);

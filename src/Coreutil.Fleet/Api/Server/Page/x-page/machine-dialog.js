@@ -74,7 +74,7 @@ async function drain(view) {
   const question = {
     title: `Drain ${machineName(view.id)}?`,
     text: `${describeEffect(plan)} The machine takes no units until you undrain it. Global units keep running.`,
-    lines: [...listPlan(plan), ...(plan.warnings ?? []).map(withNames)],
+    lines: [...listPlan(plan), ...[...plan.notes ?? [], ...plan.warnings ?? []].map(withNames)],
     verb: 'Drain',
   };
   if (view === opened && await ask(question)) await send('POST', 'x-operations', { kind: 'Drain', machines: [view.id] });
