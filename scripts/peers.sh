@@ -99,7 +99,7 @@ provide_system_peers() {
 
 provide_systemd_root() {
   make_root bookworm-systemd bookworm \
-    systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light
+    systemd,systemd-sysv,dbus,iproute2,procps,openssh-server,sudo,curl,docker.io,docker-registry,nginx-light,nftables
 }
 
 # The root directories of the test hosts: Debian 12 with systemd, and Debian 13 for the few tests that need a newer one.
@@ -108,10 +108,10 @@ provide_host_roots() {
   make_layer bookworm-shop bookworm-systemd bookworm nodejs node-pg postgresql || true
   make_layer bookworm-frameworks bookworm-systemd bookworm nodejs node-{express,pg} gunicorn python3-{django,psycopg2,whitenoise} uvicorn \
     python3-starlette libjs-jquery php-cli libapache2-mod-php openssl || true
-  make_layer bookworm-net bookworm-systemd bookworm nftables ufw needrestart wireguard-tools wireguard-go || true
+  make_layer bookworm-net bookworm-systemd bookworm ufw needrestart wireguard-tools wireguard-go || true
   make_layer bookworm-databases bookworm-systemd bookworm postgresql mariadb-server sqlite3 || true
   make_layer bookworm-failover bookworm-systemd bookworm "${failover_packages[@]}" || true
-  make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2 || true
+  make_root trixie-systemd trixie systemd,systemd-sysv,dbus,iproute2,nftables || true
 }
 
 # Debian 13 as after an upgrade from 12, which leaves the old PostgreSQL installed. Only long tests use it.

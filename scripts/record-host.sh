@@ -8,7 +8,7 @@ scripts=$(dirname "$0")
 . "$scripts/record-common.sh"
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/coreutil
-# The layer of the shop has openssl and Node.js, that of the network has nftables, and that of the failover has Patroni and pgBackRest.
+# The layer of the shop has openssl and Node.js, that of the network has ufw, and that of the failover has Patroni and pgBackRest.
 debian=$cache/bookworm-systemd programs=$cache/bookworm-shop network=$cache/bookworm-net
 if [ "$name" = postgres ]; then
   programs=$cache/bookworm-failover

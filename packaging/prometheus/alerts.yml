@@ -260,6 +260,20 @@ groups:
         annotations:
           summary: "The clock of the machine {{ $labels.subject }} differs from the others. See 'fleetctl alerts'."
 
+      - alert: PortsAreOpen
+        expr: max by (job, subject) (fleet_alert{name="PortsAreOpen"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "Each Port= is open to the network, and nobody has chosen that. See 'fleetctl alerts'."
+
+      - alert: NetworkIsPublic
+        expr: max by (job, subject) (fleet_alert{name="NetworkIsPublic"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "Visitors' requests cross a public network between the machines in plain text. See 'fleetctl alerts'."
+
       - alert: EtcdMemberRefilled
         expr: max by (job, subject) (fleet_alert{name="EtcdMemberRefilled"})
         labels:

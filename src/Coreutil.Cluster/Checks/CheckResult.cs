@@ -18,7 +18,7 @@ public sealed record CheckResult(string Check, Level Level, string Text)
     {
         foreach (var problem in results.Where(result => result.Level != Level.Ok))
         {
-            report($"warning: {problem.Text}");
+            report($"note: {problem.Text}");
         }
     }
 }

@@ -230,7 +230,7 @@ public sealed class MachineChecks(ClusterPlace place, string storeDirectory, Fle
             .. running.TryGetValue(store.Own.Id, out var own) ? OfFirewall(own, new()) : [],
             .. OfPaths(own?.LackingPaths ?? []),
             .. own?.Ingress is { } ingress ? await CheckIngressAsync(ingress, cancel) : [],
-            .. PortRules.Check(facts, [store.Own.Address, .. LocalAddress.All().Select(address => $"{address}")], place.Applet),
+            .. PortRules.Check(facts, place.Applet),
             .. versions.Select(same => CheckRules.OfVersion(same.Count() == 1 ? same.First() : $"{same.Count()} machines", same.Key)),
             .. await Task.WhenAll(workers.Select(worker => TryPortsAsync(worker, hasMember: false, cancel))),
         ];

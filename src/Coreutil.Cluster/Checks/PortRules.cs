@@ -1,8 +1,8 @@
 using Coreutil.Cluster.Removal;
-using Coreutil.Core.Net;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Cluster.Checks;
 
@@ -32,16 +32,39 @@ internal static class PortRules
             : null;
     }
 
-    /// <param name="addresses">Those of this machine, with that of the roster first.</param>
-    public static CheckResult[] Check(ClusterFacts facts, string[] addresses, string applet)
+    public static CheckResult[] Check(ClusterFacts facts, string applet) =>
+        [.. CheckFilter(facts), .. FindOpenChoices(facts.Registry, $"'coreutil {applet}' on a member").Select(Advise)];
+
+    /// <summary>Describes each service whose port the filter closes only after its start, or not at all.</summary>
+    public static IEnumerable<string> FindGaps(ClusterFacts facts)
+    {
+        var loaded = facts.Registry.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive);
+        return loaded.Select(job => UnitPort.FindGap(job) ?? UnitPort.FindPublished(job)).OfType<string>().Distinct();
+    }
+
+    public static string? FindDelay(ListedMachine machine, PrivatePorts setting) => machine.Running?.PortFilter?.Applied == setting.Mark
+        ? null
+        : $"{machine.Label} has not applied the setting of --private-ports: see the log of its fleetd";
+
+    private static IEnumerable<string> FindOpenChoices(RegistrySnapshot registry, string command)
+    {
+        if (OpenChoices.HasOpenPorts(registry))
+        {
+            yield return $"{OpenChoices.OfPorts}: give --private-ports or --private-ports=false to {command}";
+        }
+
+        if (OpenChoices.FindPublicAddresses(registry) is [_, ..] addresses)
+        {
+            yield return $"{OpenChoices.DescribePublic(addresses)}: "
+                + $"move them to a private network, or give --network {PublicNetworks.Around(addresses)} to {command}";
+        }
+    }
+
+    private static CheckResult[] CheckFilter(ClusterFacts facts)
     {
         if (facts.Roster.PrivatePorts is not { IsOn: true } setting)
         {
-            // Most programs listen on all addresses.
-            bool hasPorts = facts.Registry.Jobs.Values.Any(job => job.Requirements.Service.EndpointPort is not null);
-            string? open = (hasPorts ? addresses : addresses[..1]).FirstOrDefault(PublicAddress.Is);
-            string text = $"each Port= is open on the public address {open}: give --private-ports to 'coreutil {applet}' on a member";
-            return open is null ? [] : [Advise(text)];
+            return [];
         }
 
         var results = new List<CheckResult>();
@@ -55,17 +78,6 @@ internal static class PortRules
 
         return [.. results.DefaultIfEmpty(new(Name, Level.Ok, $"{setting}")), .. FindGaps(facts).Select(Advise)];
     }
-
-    /// <summary>Returns a warning for each service whose port the filter closes only after its start, or not at all.</summary>
-    public static IEnumerable<string> FindGaps(ClusterFacts facts)
-    {
-        var loaded = facts.Registry.Jobs.Values.Where(job => job.TargetState != TargetState.Inactive);
-        return loaded.Select(job => UnitPort.FindGap(job) ?? UnitPort.FindPublished(job)).OfType<string>().Distinct();
-    }
-
-    public static string? FindDelay(ListedMachine machine, PrivatePorts setting) => machine.Running?.PortFilter?.Applied == setting.Mark
-        ? null
-        : $"{machine.Label} has not applied the setting of --private-ports: see the log of its fleetd";
 
     private static CheckResult Advise(string text) => new(Name, Level.Warning, text) { IsAdvice = true };
 }

@@ -2,7 +2,6 @@ using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Releases;
-using Coreutil.Fleet.Firewall;
 using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Entry;
@@ -11,7 +10,7 @@ namespace Coreutil.Cluster.Entry;
 /// Joins a cluster. A trial comes first, in which both sides check all that they can. The machine leaves its earlier cluster only when the
 /// new one has admitted it, so a refusal changes nothing.
 /// </summary>
-/// <param name="report">Receives a line for each warning.</param>
+/// <param name="report">Receives a line for each note.</param>
 public sealed class JoinSteps(ClusterDirectory cluster, ClusterMember member, string machineId, Action<string> report, TimeProvider time)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
@@ -72,7 +71,7 @@ public sealed class JoinSteps(ClusterDirectory cluster, ClusterMember member, st
             {
                 try
                 {
-                    return await AskAsync(one, key, cancel);
+                    return await AskAsync(one with { Networks = target.Networks }, key, cancel);
                 }
                 catch (JoinException failure)
                 {
@@ -103,21 +102,20 @@ public sealed class JoinSteps(ClusterDirectory cluster, ClusterMember member, st
 
         // A machine without a member does not need the peer port, and an external etcd may have it.
         string peerUrl = ports.HasPeerPort ? member.PeerUrl : "";
-        var request = new JoinRequest(target.Token.Secret, cluster.Claim(), member.Name, peerUrl, member.AsHost(machineId, key));
+        var request = new JoinRequest(target.Token.Secret, cluster.Claim(), member.Name, peerUrl, member.AsHost(machineId, key))
+        {
+            Networks = target.Networks,
+        };
         request = request with { Proof = cluster.FindKey()?.Sign(request.TextToSign()), Version = ProgramVersion.Current };
         var sent = time.GetUtcNow();
         var trial = await JoinClient.AskAsync(target, request with { IsTrial = true }, cancel);
         await CheckMembersAsync(trial, sent, cancel);
         await CheckOfferAsync(new(trial.Roster.Own.IsWorker, trial.Etcd));
-        if (trial.HasPrivatePorts && await new Nft().ProbeAsync(cancel) is { } obstacle)
-        {
-            report($"warning: the cluster has --private-ports, so this machine gets no unit with Port= until it can filter: {obstacle}");
-        }
-
+        await FirstPorts.NoteObstacleAsync(trial.HasPrivatePorts ? PrivatePorts.On : null, report, cancel);
         return await JoinClient.AskAsync(target, request, cancel);
     }
 
-    /// <summary>Only the member that has answered is known to run, so a closed port of another one is just a warning.</summary>
+    /// <summary>Only the member that has answered is known to run, so a closed port of another one is just a note.</summary>
     private async Task CheckMembersAsync(JoinReply trial, DateTimeOffset sent, CancellationToken cancel)
     {
         var inviter = trial.Inviter;

@@ -6,8 +6,8 @@ using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Entry;
 
-/// <summary>Changes the cluster's setting of <c>--private-ports</c>, and waits until the machines have applied it.</summary>
-/// <param name="report">Receives the result, and a line for each warning.</param>
+/// <summary>Stores <c>--private-ports</c> and <c>--network</c> for the cluster, and waits until the machines have applied the first.</summary>
+/// <param name="report">Receives the result, and a line for each note.</param>
 public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<string> report, TimeProvider time)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
@@ -39,6 +39,25 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
         }
     }
 
+    /// <summary>Returns true if a network was new. A worker has named its network at its join, and cannot name one for the cluster.</summary>
+    public async Task<bool> NameNetworksAsync(CancellationToken cancel)
+    {
+        if (choices.Networks is null || place.Files.IsWorker)
+        {
+            return false;
+        }
+
+        using var store = new ClusterStore(place.Files, place.StoreSocket, time);
+        var present = (await store.Roster.ReadAsync(cancel)).Networks;
+        var wanted = present.With(choices.Networks);
+        if (wanted != present)
+        {
+            await store.Roster.WriteAsync(wanted, cancel);
+        }
+
+        return wanted != present;
+    }
+
     /// <summary>Returns true if the setting was another one.</summary>
     /// <exception cref="JoinException">A machine cannot apply the setting, or has not.</exception>
     public async Task<bool> ApplyAsync(CancellationToken cancel)
@@ -46,7 +65,9 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
         using var store = new ClusterStore(place.Files, place.StoreSocket, time);
         var present = await CheckAsync(store, ignored: null, cancel);
         var wanted = choices.Over(present);
-        if (wanted != present)
+
+        // A stored setting counts as the owner's choice, so an empty list of networks must not create one.
+        if (wanted != present && (present is not null || choices.IsOn is not null))
         {
             await store.Roster.WriteAsync(wanted, cancel);
         }
@@ -58,18 +79,23 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
     /// <summary>For a node, which must not end because of another machine. It tries until it succeeds, and then waits for ever.</summary>
     public async Task RunAsync(CancellationToken cancel)
     {
-        for (string? told = null; choices.IsGiven; await Task.Delay(_noticeTime, time, cancel))
+        for (string? told = null; ; await Task.Delay(_noticeTime, time, cancel))
         {
             try
             {
-                await ApplyAsync(cancel);
+                await NameNetworksAsync(cancel);
+                if (choices.IsGiven)
+                {
+                    await ApplyAsync(cancel);
+                }
+
                 break;
             }
             catch (Exception failure) when (failure is JoinException || ClusterStore.IsFailure(failure))
             {
                 if (told != failure.Message)
                 {
-                    report($"warning: trying --private-ports again: {failure.Message}");
+                    report($"trying --private-ports and --network again: {failure.Message}");
                 }
 
                 told = failure.Message;
@@ -93,6 +119,12 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
             var facts = await ReadAsync(store, cancel);
             var present = facts.Roster.PrivatePorts;
             var wanted = choices.Over(present);
+            if (choices is { IsOn: null, Allowed.Length: > 0 } && !wanted.IsOn)
+            {
+                throw new JoinException(
+                    "the ports are open, so --private-ports-allow shuts nobody out: add --private-ports, or --private-ports=false");
+            }
+
             string[] problems = FindProblems(PortRules.MachinesOf(facts).Where(machine => machine.Id != ignored), wanted);
             if (problems.Length == 0 || present is { IsOn: true })
             {
@@ -109,15 +141,9 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
     private static string[] FindProblems(IEnumerable<ListedMachine> machines, PrivatePorts setting) =>
         setting.IsOn ? [.. machines.Select(machine => PortRules.FindProblem(machine, setting)).OfType<string>()] : [];
 
-    private string[] FindWarnings(ClusterFacts facts, PrivatePorts setting)
-    {
-        if (setting.IsOn)
-        {
-            return [.. FindProblems(PortRules.MachinesOf(facts), setting), .. PortRules.FindGaps(facts)];
-        }
-
-        return choices is { IsOn: null, Allowed.Length: > 0 } ? ["--private-ports-allow closes nothing: add --private-ports"] : [];
-    }
+    /// <summary>A machine that cannot filter gets no <c>Port=</c>, and the units were stored before, so no port opens by the command.</summary>
+    private static string[] FindNotes(ClusterFacts facts, PrivatePorts setting) =>
+        setting.IsOn ? [.. FindProblems(PortRules.MachinesOf(facts), setting), .. PortRules.FindGaps(facts)] : [];
 
     private async Task WaitAsync(ClusterStore store, CancellationToken cancel)
     {
@@ -129,7 +155,7 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
             string[] late = [.. able.Select(machine => PortRules.FindDelay(machine, setting)).OfType<string>()];
             if (late.Length == 0)
             {
-                Array.ForEach(FindWarnings(facts, setting), warning => report($"warning: {warning}"));
+                Array.ForEach(FindNotes(facts, setting), note => report($"note: {note}"));
                 report($"{setting}");
                 return;
             }

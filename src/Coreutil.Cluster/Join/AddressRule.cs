@@ -27,6 +27,23 @@ internal static class AddressRule
             : null;
     }
 
+    /// <summary>Returns the public addresses of a join that only the new machine has named.</summary>
+    /// <param name="given">The new machine's <c>--network</c>.</param>
+    /// <exception cref="JoinException">Nobody has named one of them.</exception>
+    public static string[] CheckNetwork(Host joining, Roster roster, string? given)
+    {
+        var others = roster.Hosts.Values.Where(other => other.Id != joining.Id && !other.IsRemoved);
+        string[] addresses = [joining.Address, .. others.Select(other => other.Address)];
+        string[] exposed = roster.Networks.FindUnnamed(addresses);
+        if (roster.Networks.With(given).FindUnnamed(addresses) is [_, ..] unnamed)
+        {
+            throw new JoinException($"{OpenChoices.DescribePublic(unnamed)}: give each machine its --address in a private network, "
+                + $"or add --network {PublicNetworks.Around(exposed)} if you mean it");
+        }
+
+        return exposed;
+    }
+
     /// <exception cref="JoinException">The machine may not take the address.</exception>
     public static async Task CheckAsync(Host wanted, IPAddress caller, Roster roster, RosterStore store, CancellationToken cancel)
     {

@@ -54,6 +54,7 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
         var host = new Host(asked.Host.Id, asked.Host.Address, asked.Host.Port, asked.Host.Key, offer.IsWorker);
         await CheckHostAsync(host, asked, roster, known, cancel);
         await AddressRule.CheckAsync(host, caller, roster, store.Roster, cancel);
+        string[] exposed = AddressRule.CheckNetwork(host, roster, asked.Networks);
         Host[] others = [.. roster.Members.Where(other => other.Id != host.Id)];
         if (asked.IsTrial)
         {
@@ -73,6 +74,12 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
             // Nobody watches such a join. The record comes first, so that no machine gets in without one.
             var join = new ClusterEvent(time.GetUtcNow(), Unit: "", host.Id, "join", $"token:{WorkerToken.IdOf(asked.Secret)}");
             await new ChangeRing(store.Keys, store.Paths).AddAsync(join, cancel);
+        }
+
+        if (exposed.Length > 0)
+        {
+            // The new machine may be a worker, so its word counts only for this join.
+            await store.Roster.WriteAsync(roster.Networks.With(string.Join(',', exposed)), cancel);
         }
 
         await store.Roster.WriteAsync(host, cancel);

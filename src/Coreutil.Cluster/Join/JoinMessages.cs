@@ -18,6 +18,9 @@ internal sealed record JoinRequest(string Secret, string Claim, string Name, str
     /// <summary>The version of coreutil on the machine. Null from the release before this one.</summary>
     public string? Version { get; init; }
 
+    /// <summary>The value of <c>--network</c>, or null.</summary>
+    public string? Networks { get; init; }
+
     /// <summary>The text that <see cref="Proof"/> signs. It fits only this invitation and this new key.</summary>
     public string TextToSign() => $"coreutil join {Secret} {Host.Key}";
 }

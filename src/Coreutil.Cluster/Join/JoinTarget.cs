@@ -12,6 +12,9 @@ public sealed record JoinTarget(string Host, int Port, JoinToken Token)
     /// <summary>How long the join is repeated after a failure that may pass.</summary>
     public TimeSpan Patience { get; init; }
 
+    /// <summary>The public networks over which the user lets the machine join, or null.</summary>
+    public string? Networks { get; init; }
+
     internal Uri Url => new UriBuilder(Uri.UriSchemeHttps, Host, Port).Uri;
 
     internal JoinTarget[] All => [this, .. Next?.All ?? []];

@@ -156,7 +156,7 @@ internal sealed class ClusterEntry(
         await AddressRule.CheckAsync(known.Own with { Address = $"{member.Address}" }, IPAddress.Loopback, roster, store.Roster, cancel);
         if (roster.Hosts.Values.Any(host => host is { IsWorker: true, IsRemoved: false }))
         {
-            report($"warning: a worker follows only if it still reaches {cluster.Address}; let the others join again with --force");
+            report($"note: a worker follows only if it still reaches {cluster.Address}; let the others join again with --force");
         }
     }
 

@@ -48,11 +48,11 @@ internal static class ContainerAccess
             return;
         }
 
-        report($"warning: containers on {names} can read all keys of etcd, and write all but those of fleet; {Option} '' ends that");
+        report($"note: containers on {names} can read all keys of etcd, and write all but those of fleet; {Option} '' ends that");
         var bridges = Bridge.Find(names.Split(','));
         if (bridges.Length == 0)
         {
-            report($"warning: no bridge {names} has an address yet; etcd opens port {Bridge.Port} there when it appears");
+            report($"note: no bridge {names} has an address yet; etcd opens port {Bridge.Port} there when it appears");
         }
 
         foreach (var bridge in bridges)

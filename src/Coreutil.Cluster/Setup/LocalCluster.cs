@@ -1,5 +1,7 @@
 using Coreutil.Cluster.Checks;
 using Coreutil.Cluster.Join;
+using Coreutil.Core.Tls;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Setup;
@@ -40,6 +42,27 @@ public static class LocalCluster
         var place = Find();
         var fleet = settings.Fleet with { MachineId = Requirements.MachineId() };
         return new(place, settings.Store.DataDirectory, fleet, time) { HasSystemd = true };
+    }
+
+    /// <summary>Returns null unless this machine is a member whose store answers. The caller may be about to repair that.</summary>
+    public static async Task<(string OwnId, RegistrySnapshot Snapshot)?> TryReadAsync(TimeProvider time, CancellationToken cancel)
+    {
+        var cluster = new ClusterDirectory(Root);
+        if (cluster.FindRoster() is not { Own.IsWorker: false })
+        {
+            return null;
+        }
+
+        try
+        {
+            using var store = new ClusterStore(cluster, InstalledServices.StoreSocket, time);
+            using var registry = store.OpenRegistry();
+            return (store.Own.Id, await registry.ReadAsync(cancel));
+        }
+        catch (Exception failure) when (ClusterStore.IsFailure(failure) || failure is IOException or TlsFilesException)
+        {
+            return null;
+        }
     }
 
     private static ClusterPlace PlaceOf(ClusterDirectory cluster) =>

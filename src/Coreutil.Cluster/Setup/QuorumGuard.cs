@@ -44,7 +44,7 @@ internal static class QuorumGuard
             var voters = (await members.ListVotersAsync(cancel)).Select(voter => voter.Id).ToHashSet();
             if (voters.Count == 2)
             {
-                report("warning: the cluster takes no writes while etcd restarts, because it has only two members: add a third");
+                report("note: the cluster takes no writes while etcd restarts, because it has only two members: add a third");
                 return null;
             }
 

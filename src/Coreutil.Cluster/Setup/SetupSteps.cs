@@ -27,7 +27,7 @@ public sealed record SetupResult(IPAddress Address, bool RunsConfd)
 
 /// <summary>Sets up this machine. A second run continues where the first one failed, and applies new options and a new program.</summary>
 /// <param name="executable">The path of the running binary.</param>
-/// <param name="report">Receives a line for each step and each warning.</param>
+/// <param name="report">Receives a line for each step and each note.</param>
 /// <param name="progress">Shows the running step on a terminal.</param>
 public sealed class SetupSteps(string executable, Action<string> report, ProgressLine? progress, TimeProvider time)
 {
@@ -94,7 +94,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             await beforeRestart();
         }
 
-        Warn(member, choices, settings);
+        Note(member, choices, settings);
         var addresses = AddressVariables(member.Address, previous);
         await entry.EnterAsync(way, role => CheckRole(role, member, choices), cancel);
         Requirements.CheckUnits(needsEtcd: _cluster.Etcd is null);
@@ -118,7 +118,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
 
         List<string> changed = [.. units.Select(unit => unit.Name).Distinct(), .. addresses.IsEmpty ? [] : (string[])[EnvironmentFile]];
-        var services = new StartedServices(member, _cluster, new($"unix://{InstalledServices.FleetSocket}"), time);
+        var services = new StartedServices(member, _cluster, new($"unix://{InstalledServices.FleetSocket}"), time) { Ports = choices.Ports };
         await WaitAsync(services, choices, changes, hasNewConfd: startsConfd && changed.Contains(InstalledServices.Confd), cancel);
         if (choices.EnablesV3)
         {
@@ -126,7 +126,13 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             report("the v3 API of etcd is on");
         }
 
-        if (choices.Ports.IsGiven && await new PortSwitch(LocalCluster.Find(), choices.Ports, report, time).ApplyAsync(cancel))
+        var ports = new PortSwitch(LocalCluster.Find(), choices.Ports, report, time);
+        if (await ports.NameNetworksAsync(cancel))
+        {
+            changed.Add("the public networks");
+        }
+
+        if (choices.Ports.IsGiven && await ports.ApplyAsync(cancel))
         {
             changed.Add("the private ports");
         }
@@ -151,7 +157,8 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     private async Task CheckPortsAsync(EntryWay way, PortChoices ports, CancellationToken cancel)
     {
         await PortSwitch.CheckThisMachineAsync(ports, cancel);
-        if (ports.IsOn == true && way == EntryWay.Continue && _cluster is { Address: not null, Roster: not null, IsWorker: false })
+        await FirstPorts.NoteObstacleAsync(way == EntryWay.Begin ? FirstPorts.OfSetup(ports) : null, report, cancel);
+        if (ports.IsGiven && way == EntryWay.Continue && _cluster is { Address: not null, Roster: not null, IsWorker: false })
         {
             await new PortSwitch(LocalCluster.Find(), ports, report, time).CheckOthersAsync(cancel);
         }
@@ -180,21 +187,21 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         CheckResult.Warn(MachineChecks.OfIdentity(known, member.Name, "setup"), report);
     }
 
-    private void Warn(ClusterMember member, MemberChoices choices, HostSettings settings)
+    private void Note(ClusterMember member, MemberChoices choices, HostSettings settings)
     {
         if (IPAddress.IsLoopback(member.Address) || !LocalAddress.All().Contains(member.Address))
         {
-            report($"warning: other machines may not reach this one at {member.Address}; --address chooses another address");
+            report($"note: other machines may not reach this one at {member.Address}; --address chooses another address");
         }
 
         if (!WillHaveIngress(choices) && IngressConfig.FindUnused(choices.Ingress) is { } unused)
         {
-            report($"warning: {unused}");
+            report($"note: {unused}");
         }
 
         if (settings.FindIngressMistake(choices.Ingress) is { } refused)
         {
-            report($"warning: {refused}");
+            report($"note: {refused}");
         }
 
         var fleet = settings.Fleet;

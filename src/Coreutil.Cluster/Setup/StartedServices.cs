@@ -1,5 +1,6 @@
 using System.Net;
 using Coreutil.CloudInit;
+using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
@@ -14,6 +15,9 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The options for the ports, which a new cluster gets before its first member.</summary>
+    public PortChoices Ports { get; init; }
 
     /// <summary>Tells the cluster the address and the key of this member. The member that has invited a worker has registered it.</summary>
     public async Task RegisterAsync(CancellationToken cancel)
@@ -44,6 +48,7 @@ internal sealed class StartedServices(ClusterMember member, ClusterDirectory clu
                     await store.PublishAddressAsync(memberId, store.Own, cancel);
                 }
 
+                await FirstPorts.WriteIfNewAsync(store, FirstPorts.OfSetup(Ports), cancel);
                 await store.RegisterAsync(cancel);
                 return;
             }

@@ -23,4 +23,9 @@ public static class PublicAddress
         bool isV6 = address.AddressFamily == AddressFamily.InterNetworkV6;
         return isV6 ? _globalV6.Contains(address) : !_privateV4.Any(network => network.Contains(address));
     }
+
+    /// <summary>True if the network has at least one public address.</summary>
+    public static bool IsIn(IPNetwork network) => network.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6
+        ? _globalV6.Contains(network.BaseAddress) || network.Contains(_globalV6.BaseAddress)
+        : !_privateV4.Any(whole => whole.Contains(network.BaseAddress) && whole.PrefixLength <= network.PrefixLength);
 }

@@ -125,6 +125,14 @@ public sealed partial class PortFilter(
         {
             var known = roster.FirstReading.IsCompleted ? roster.Current : null;
             _record = FilterRecord.Follow(_record, known, roster.Own);
+
+            // A machine that has never filtered has not failed, and has no units that would leave.
+            if (_record is not null && !_mayHaveTable && nft.FindObstacle() is { } lack)
+            {
+                Publish(new(lack));
+                return lack;
+            }
+
             if (_record is not null)
             {
                 await ApplyAsync(_record, cancel);

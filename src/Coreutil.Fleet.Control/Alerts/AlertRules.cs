@@ -24,6 +24,7 @@ public static class AlertRules
             .. OperationFaults.Find(facts),
             .. MachineFaults.Find(facts),
             .. EtcdFaults.Find(facts),
+            .. ExposureFaults.Find(facts.Snapshot),
         ];
         var known = facts.Known.Select(alert => alert.Key).ToHashSet();
         var knownFirst = all.DistinctBy(fault => fault.Alert.Key).OrderByDescending(fault => known.Contains(fault.Alert.Key));

@@ -12,7 +12,7 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
     /// <summary>Stands for the port that a machine will choose for <c>Port=auto</c>.</summary>
     private const int SomePort = 20_000;
 
-    /// <summary>Returns a warning if <c>--private-ports</c> cannot close the unit's port before it starts, and otherwise null.</summary>
+    /// <summary>Tells that the filter cannot close the unit's port before it starts, or returns null.</summary>
     public static string? FindGap(Job job)
     {
         int? port = job.Requirements.Service.EndpointPort;
@@ -26,7 +26,7 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
             + "write -p ${PORT}:CONTAINER_PORT, or use a .container file";
     }
 
-    /// <summary>Returns a warning if <c>PublishPort=</c> opens a second way to the unit's <c>Port=</c>, and otherwise null.</summary>
+    /// <summary>Tells that <c>PublishPort=</c> opens a second way to the unit's <c>Port=</c>, or returns null.</summary>
     public static string? FindPublished(Job job)
     {
         int inner = job.Application.InnerPort ?? SomePort;
@@ -35,7 +35,7 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
             return null;
         }
 
-        string guards = job.Application.Site.Password is null ? "ufw and --private-ports" : "RoutePassword=, ufw and --private-ports";
+        string guards = job.Application.Site.Password is null ? "ufw and the private ports" : "RoutePassword=, ufw and the private ports";
         return $"{job.Service}: PublishPort={open} opens its Port= past {guards}: remove the line, or publish it on 127.0.0.1";
     }
 

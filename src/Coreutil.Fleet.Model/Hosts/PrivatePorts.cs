@@ -11,6 +11,8 @@ public sealed record PrivatePorts(bool IsOn, string Allowed)
 {
     public static PrivatePorts Off { get; } = new(IsOn: false, "");
 
+    public static PrivatePorts On { get; } = new(IsOn: true, "");
+
     [JsonIgnore]
     public IEnumerable<IPNetwork> Networks => Allowed.Split(',').Select(ParseNetwork).OfType<IPNetwork>();
 

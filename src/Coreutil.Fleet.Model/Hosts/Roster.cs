@@ -53,6 +53,8 @@ public sealed class Roster
     /// <summary>Null if nobody has chosen yet.</summary>
     public PrivatePorts? PrivatePorts { get; init; }
 
+    public PublicNetworks Networks { get; init; } = PublicNetworks.None;
+
     private WorkerToken[] Tokens { get; init; } = [];
 
     /// <param name="files">The keys below <see cref="RegistryKeys.Roster"/>, with their values.</param>
@@ -60,10 +62,12 @@ public sealed class Roster
     {
         var values = files.ToDictionary(StringComparer.Ordinal);
         values.Remove(paths.PrivatePorts, out string? privatePorts);
+        values.Remove(PublicNetworks.KeyIn(paths), out string? networks);
         var isToken = values.ToLookup(file => file.Key.StartsWith($"{paths.WorkerTokens}/", StringComparison.Ordinal), file => file.Value);
         return new(isToken[false].Select(ReadHost).OfType<Host>(), values.ContainsKey(paths.RosterClosed))
         {
             PrivatePorts = OperationJson.TryRead(privatePorts, HostsJson.Default.PrivatePorts),
+            Networks = new(networks ?? ""),
             Tokens = [.. isToken[true].Select(json => OperationJson.TryRead(json, HostsJson.Default.WorkerToken)).OfType<WorkerToken>()],
         };
     }

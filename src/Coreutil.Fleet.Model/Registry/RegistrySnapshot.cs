@@ -69,6 +69,12 @@ public sealed record RegistrySnapshot
 
     public ImmutableSortedDictionary<string, BackupRecord> Backups { get; init; } = Sorted<BackupRecord>();
 
+    /// <summary>The cluster has a setting of <c>--private-ports</c>, on or off.</summary>
+    public bool HasPortChoice { get; init; }
+
+    /// <summary>What <c>--network</c> has named, with commas between.</summary>
+    public string PublicNetworks { get; init; } = "";
+
     /// <inheritdoc cref="RegistryKeys.ClusterBackup"/>
     public string? ClusterBackupSecret { get; init; }
 

@@ -310,6 +310,8 @@ internal sealed class RegistryView
             ClusterBackupSecret = ValueOf("backup-secret"),
             ClusterBackup = OperationJson.TryRead(ValueOf("backup-state"), OperationJson.Default.ClusterBackupState) ?? new(),
             RestoredLineage = ValueOf("lineage"),
+            HasPortChoice = _branches.ContainsKey(_privatePorts),
+            PublicNetworks = _branches.GetValueOrDefault(new("x-roster", "networks"))?.GetValueOrDefault("").Value ?? "",
             Move = move,
             Deployments = deployments,
             Epoch = ValueOf("epoch"),

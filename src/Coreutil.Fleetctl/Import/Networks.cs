@@ -3,6 +3,8 @@ namespace Coreutil.Fleetctl.Import;
 /// <summary>Translates the networks of a project, and the names and ports of its services.</summary>
 internal sealed class Networks(ComposeValue project, ImportPlan plan)
 {
+    private const string Local = "127.0.0.1";
+
     /// <summary>The further names that <c>links</c> gives to each service.</summary>
     private readonly ILookup<string, string> _linked = project["services"].Entries
         .SelectMany(service => service["links"].Texts)
@@ -39,7 +41,15 @@ internal sealed class Networks(ComposeValue project, ImportPlan plan)
             unit.Add(service["container_name"], "ContainerName", name);
         }
 
-        Array.ForEach(service["ports"].Items, port => unit.Add(port, "PublishPort", FormatPort(port)));
+        foreach (var port in service["ports"].Items)
+        {
+            unit.Add(port, "PublishPort", FormatPort(port));
+            if (port["host_ip"].Text is null or "")
+            {
+                plan.Note(port, $"it names no address, so only its machine reaches it: 0.0.0.0 in place of {Local} opens it to everybody");
+            }
+        }
+
         Array.ForEach(service["extra_hosts"].Items, host => unit.Add(host, "AddHost", host.RequiredText.Replace('=', ':')));
     }
 
@@ -47,10 +57,10 @@ internal sealed class Networks(ComposeValue project, ImportPlan plan)
     {
         // These keys have no effect outside Swarm.
         Array.ForEach(["mode", "name", "app_protocol"], key => port[key].Skip());
-        string address = port["host_ip"].Text ?? "";
+        string address = port["host_ip"].Text is { Length: > 0 } given ? given : Local;
         string host = address.Contains(':') ? $"[{address}]" : address;
         string protocol = port["protocol"].Text is null or "tcp" ? "" : $"/{port["protocol"].Text}";
-        return $"{host}:{port["published"].Text}:{port["target"].RequiredText}{protocol}".TrimStart(':');
+        return $"{host}:{port["published"].Text}:{port["target"].RequiredText}{protocol}";
     }
 
     /// <summary>The engines give some names a meaning of their own.</summary>

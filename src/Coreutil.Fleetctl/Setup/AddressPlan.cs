@@ -16,7 +16,21 @@ internal sealed class AddressPlan(SetupPlan plan)
 
     /// <summary>That setting after the command.</summary>
     public PrivatePorts WantedPorts => new(
-        plan.Options.IsOn("--private-ports") ?? PresentPorts.IsOn, plan.Options.ValueOf("--private-ports-allow") ?? PresentPorts.Allowed);
+        plan.Options.IsOn("--private-ports") ?? (PresentPorts.IsOn || BeginsClosed),
+        plan.Options.ValueOf("--private-ports-allow") ?? PresentPorts.Allowed);
+
+    /// <summary>The addresses of the hosts after the command, and those of the cluster's other machines.</summary>
+    public string[] All
+    {
+        get
+        {
+            var listed = plan.Hosts.SelectMany(host => host.Machines).Where(machine => !plan.Hosts.Any(host => host.HasId(machine.Id)));
+            return [.. plan.Order.Select(Of).OfType<string>().Union(listed.Select(one => one.Address)).Where(one => IPAddress.IsValid(one))];
+        }
+    }
+
+    /// <summary>The public ones of <see cref="All"/> that the command's network does not name.</summary>
+    public string[] Unnamed => new PublicNetworks($"{plan.Network}").FindUnnamed(All);
 
     /// <summary>
     /// The ways between two hosts. Those between workers are left out, because they are many. A wrong network has none.
@@ -27,6 +41,8 @@ internal sealed class AddressPlan(SetupPlan plan)
         where caller != called && !(caller.IsWorker && called.IsWorker) && Of(called) is not null
         select (caller, called);
 
+    private bool BeginsClosed => plan.Order is [{ IsInCluster: false } first, ..] && plan.HasSafeDefaults(first);
+
     private bool IsNetworkWrong => plan.Hosts.Any(host => FindOutsider(host) is { IsFault: true });
 
     /// <summary>True if this command brings the way between the hosts into use.</summary>
@@ -35,19 +51,19 @@ internal sealed class AddressPlan(SetupPlan plan)
     /// <summary>
     /// Returns null if the survey cannot tell. Without a choice, a host that joins takes its address towards the first one.
     /// </summary>
-    public string? Of(HostSurvey host)
-    {
-        if ((Choose(host) ?? host.OwnAddress) is { } known)
-        {
-            return known;
-        }
-
-        return host.SourceTowards(plan.Joins(host) ? Of(plan.Order[0]) : Outside);
-    }
+    public string? Of(HostSurvey host) => Choose(host) ?? Find(host);
 
     /// <summary>Returns the address that the command gives the host, or null if the host keeps or finds its own.</summary>
-    public string? Choose(HostSurvey host) =>
-        plan.Network is { } network && !IsIn(network, host.OwnAddress) ? host.AddressIn(network) : null;
+    public string? Choose(HostSurvey host)
+    {
+        if (plan.Network is not { } network || IsIn(network, host.OwnAddress))
+        {
+            return null;
+        }
+
+        // A wide network also has the addresses of the host's bridges.
+        return Find(host) is { } found && IsIn(network, found) ? found : host.AddressIn(network);
+    }
 
     public bool Moves(HostSurvey host) => host.IsInCluster && Choose(host) is not null;
 
@@ -55,10 +71,12 @@ internal sealed class AddressPlan(SetupPlan plan)
     [
         .. plan.Hosts.Select(FindOutsider).OfType<Finding>(),
         .. Ways.Select(way => FindFiltered(way.From, way.To)).OfType<Finding>().DistinctBy(finding => finding.Host),
-        .. SuggestNetwork(),
+        .. JudgePublicAddresses(),
     ];
 
     private static bool IsIn(IPNetwork network, string? address) => IPAddress.TryParse(address, out var ip) && network.Contains(ip);
+
+    private string? Find(HostSurvey host) => host.OwnAddress ?? host.SourceTowards(plan.Joins(host) ? Of(plan.Order[0]) : Outside);
 
     private bool Arrives(HostSurvey host) => !host.IsInCluster || Moves(host);
 
@@ -90,6 +108,19 @@ internal sealed class AddressPlan(SetupPlan plan)
         string text = $"it calls {called.Name} from {source}, but the private ports admit it only from {own}: "
             + $"give a --network that all hosts have, or add {source} to --private-ports-allow";
         return source == own || WantedPorts.Allows(source) ? null : new(caller, text, IsFault: true);
+    }
+
+    /// <summary>The member would refuse the join too, but only after the first hosts have changed.</summary>
+    private IEnumerable<Finding> JudgePublicAddresses()
+    {
+        if (Array.Find(plan.Order, plan.Joins) is not { } joining || IsNetworkWrong || Unnamed is not [_, ..] unnamed)
+        {
+            return SuggestNetwork();
+        }
+
+        string remedy = FindCommonNetwork(joining) is { } common ? $"add --network {common} before --" : "give the hosts a private network";
+        string text = $"{OpenChoices.DescribePublic(unnamed)}: {remedy}, or --network {PublicNetworks.Around(All)} if you mean it";
+        return [new(joining, text, IsFault: true)];
     }
 
     private IEnumerable<Finding> SuggestNetwork()

@@ -1,7 +1,7 @@
 namespace Coreutil.Fleetctl.Setup;
 
 /// <summary>Something that the survey has found on a host.</summary>
-/// <param name="IsFault">The cluster would not work, so nothing is changed. All else is a warning.</param>
+/// <param name="IsFault">The cluster would not work, so nothing is changed. All else is a note.</param>
 /// <param name="Commands">They mend it, if root runs them on that host.</param>
 internal sealed record Finding(HostSurvey Host, string Text, bool IsFault, params string[] Commands)
 {

@@ -5,7 +5,7 @@ namespace Coreutil.Fleetctl.Setup;
 
 /// <summary>
 /// Finds what the firewalls of the hosts keep out, with the commands that let it in. The ways between the hosts are tried, because a
-/// provider may have a firewall too. The way of visitors is read from the rules, and a user may close it on purpose, so that is a warning.
+/// provider may have a firewall too. The way of visitors is read from the rules, and a user may close it on purpose, so that is a note.
 /// </summary>
 internal sealed class FirewallRules(SetupPlan plan)
 {

@@ -12,7 +12,8 @@ internal sealed class PackageRules(SetupPlan plan)
             string[] needed = [.. ListNeeded(host)];
             if (needed.Length > 0)
             {
-                yield return Describe(host, "it lacks packages", needed, isFault: true);
+                string way = needed.Contains("nftables") ? " (--private-ports=false needs no nftables, but opens each Port=)" : "";
+                yield return Describe(host, $"it lacks packages{way}", needed, isFault: true);
             }
 
             string[] useful = host.IsInCluster ? [] : [.. ListUseful(host).Except(needed)];
@@ -39,7 +40,9 @@ internal sealed class PackageRules(SetupPlan plan)
             yield return program;
         }
 
-        if (plan.Options.IsOn("--private-ports") == true && !host.Has("nft"))
+        // A present machine must not keep the others from an upgrade.
+        bool mustFilter = plan.Options.IsOn("--private-ports") ?? (plan.Addresses.WantedPorts.IsOn && !host.IsInCluster);
+        if (mustFilter && !host.Has("nft"))
         {
             yield return "nftables";
         }
@@ -60,11 +63,6 @@ internal sealed class PackageRules(SetupPlan plan)
         if (!host.Has("restic"))
         {
             yield return "restic";
-        }
-
-        if (plan.Addresses.WantedPorts.IsOn && !host.Has("nft"))
-        {
-            yield return "nftables";
         }
     }
 }

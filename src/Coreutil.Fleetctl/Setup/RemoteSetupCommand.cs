@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleetctl.Apps;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Fleetctl.Ssh;
 
@@ -138,7 +138,7 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         }
 
         var release = await Release.ReadListedAsync(source, signers: null, cancel);
-        await AdmissionCheck.WarnAsync(session.Context, [$"without --public-key, whoever controls {source.Location} is root on the hosts"]);
+        _error.Note($"without --public-key, whoever controls {source.Location} is root on the hosts");
         return release;
     }
 
@@ -150,8 +150,9 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
             await new PlanSurvey(plan, cancel).RunAsync();
         }
 
+        plan = await UpgradeChoices.AskAsync(plan, isDryRun ? session.Context with { IsInputTerminal = false } : session.Context, cancel);
         var findings = plan.Examine();
-        await AdmissionCheck.WarnAsync(session.Context, [.. findings.Where(one => !one.IsFault).Select(one => $"{one}")]);
+        _error.Note(findings.Where(one => !one.IsFault).Select(one => $"{one}"));
         string?[] lines = [plan.FindWrongOption(), .. ofLogins, .. findings.Where(one => one.IsFault).Select(one => $"{one}")];
         string[] faults = [.. lines.OfType<string>()];
         string? commands = Finding.FormatCommands(findings);
@@ -171,7 +172,7 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         await new SetupRun(plan, session.Context, cancel).RunAsync(isDryRun);
         if (commands is not null && !isDryRun)
         {
-            await _error.WriteLineAsync($"WARNING: to follow the first warnings, run on this computer:\n{commands}");
+            _error.Note($"to follow the first notes, run on this computer:\n{commands}");
         }
 
         return ExitCode.Success;

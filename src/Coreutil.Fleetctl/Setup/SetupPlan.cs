@@ -2,6 +2,7 @@ using System.Net;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleetctl.Migrations;
 using Coreutil.Fleetctl.Setup.Options;
 
 namespace Coreutil.Fleetctl.Setup;
@@ -46,6 +47,8 @@ internal sealed record SetupPlan(HostSurvey[] Hosts, Release? Release, IPNetwork
 
     /// <summary>Returns the release that the host has after the command, or null if it has none.</summary>
     public Version? VersionOf(HostSurvey host) => Release?.Version ?? host.Version;
+
+    public bool HasSafeDefaults(HostSurvey host) => SafeDefaults.AreIn($"{VersionOf(host)}");
 
     public bool GoesBack(HostSurvey host) => VersionOf(host) < host.Version;
 

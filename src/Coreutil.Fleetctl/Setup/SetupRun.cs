@@ -1,4 +1,5 @@
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Net;
 using Coreutil.Core.Tasks;
 
 namespace Coreutil.Fleetctl.Setup;
@@ -67,7 +68,8 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
     private string[] AllowOption(string[] passing)
     {
         var allowed = passing.Distinct().Prepend(plan.Addresses.WantedPorts.Allowed).Where(one => one.Length > 0);
-        return ["--private-ports-allow", string.Join(',', allowed)];
+        string[] opening = passing.Length == 0 && !plan.Addresses.WantedPorts.IsOn ? ["--private-ports=false"] : [];
+        return ["--private-ports-allow", string.Join(',', allowed), .. opening];
     }
 
     /// <param name="passing">The addresses that must still reach the private ports afterwards, whatever the options say.</param>
@@ -122,7 +124,9 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
     {
         string[] command = host.IsWorker ? ["coreutil", "setup"] : ["set_up_member", plan.Options.ValueOf("--group") ?? ""];
         string[] address = plan.Addresses.Choose(host) is { } chosen ? ["--address", chosen] : [];
-        await host.Host.CallAsync(["lasting", .. command, .. options, .. address], cancel, token);
+        bool isPublic = plan.Network is { } named && PublicAddress.IsIn(named);
+        string[] network = isPublic && plan.HasSafeDefaults(host) ? ["--network", $"{plan.Network}"] : [];
+        await host.Host.CallAsync(["lasting", .. command, .. options, .. address, .. network], cancel, token);
     }
 
     /// <summary>Checks all hosts before it fails, so that one run names all problems.</summary>

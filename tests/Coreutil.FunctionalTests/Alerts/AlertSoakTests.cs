@@ -99,7 +99,7 @@ public sealed class AlertSoakTests
             "FleetClusterDown", "FleetRegistryUnreachable", "FleetTimerOverdue", "FleetUnitHasWarning", "FleetUnitUnhealthy",
             "FleetNoPrimary", "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
             "DaemonRestarted", "FleetMachineStalled", "FleetPrimaryChanged", "LinkIsDown", "ServiceUnreachable", "ClockIsWrong",
-            "EtcdMemberRefilled",
+            "EtcdMemberRefilled", "PortsAreOpen", "NetworkIsPublic",
         ];
         Assert.Empty(Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Except(ofOtherTests));
     }

@@ -58,7 +58,7 @@ internal sealed partial class DamageSite(FaultyNetwork faults) : IAsyncDisposabl
             mkdir -p /var/lib/disk/db; echo 300 >/var/lib/disk/db/rows
             """);
         await Task.WhenAll(hosts[..2].Select(host => host.ShellAsync("systemctl enable --now docker")));
-        await First.ShellAsync("coreutil setup");
+        await First.ShellAsync("coreutil setup --network 192.0.2.0/24");
         await SetupTests.JoinAsync(First, hosts[1..]);
         await First.TypeAsync(Deploy);
         await Victim.TypeAsync("coreutil setup backup");

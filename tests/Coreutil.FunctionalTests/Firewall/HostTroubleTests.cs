@@ -13,7 +13,7 @@ public sealed class HostTroubleTests
         tar -C /image -c . | docker import - box
         coreutil --install /usr/bin
         ufw allow 80/tcp; ufw --force enable
-        coreutil setup --ingress --private-ports
+        coreutil setup --ingress
         mkdir /units; cd /units
         unit() { file=$1; shift; printf '%s\n' "$@" >$file; }
         unit db.service [Service] 'ExecStart=/image/busybox httpd -f -p 7000 -h /image' [X-Fleet] Port=7000 Route=http://10.0.0.1

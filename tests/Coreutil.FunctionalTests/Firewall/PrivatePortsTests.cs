@@ -28,8 +28,8 @@ public sealed class PrivatePortsTests
         unit() { file=$1; shift; printf '%s\n' "$@" Global=true AnnounceDelaySec=0 >$file; }
         unit plain.service [Service] 'ExecStartPre=/bin/sh -c "nft list ruleset >/run/rules-at-start"' \
           'ExecStart=/image/busybox httpd -f -p 7000 -h /image' [X-Fleet] Port=7000 Route=http://10.0.0.1
-        unit db.container [Container] Image=localhost/box ContainerName=db 'Exec=httpd -f -p 7001' PublishPort=7002:7001 StopTimeout=0 \
-          [X-Fleet] Port=7001 Connect=plain:7003
+        unit db.container [Container] Image=localhost/box ContainerName=db 'Exec=httpd -f -p 7001' StopTimeout=0 \
+          PublishPort=0.0.0.0:7002:7001 [X-Fleet] Port=7001 Connect=plain:7003
         unit own.service [Service] 'ExecStartPre=-/usr/bin/docker rm -f own' 'ExecStop=/usr/bin/docker kill own' \
           'ExecStart=/usr/bin/docker run --name own -p 7004 box httpd -f -p 7004' [X-Fleet] Port=7004
         fleetctl deploy --wait 0s /units/*
@@ -85,21 +85,26 @@ public sealed class PrivatePortsTests
     }
 
     [Fact]
-    public async Task A_node_on_IPv6_closes_its_ports()
+    public async Task A_node_on_IPv6_closes_its_ports_without_an_option()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.NetworkRoot);
         var host = await BootAsync(network, 1, EngineSetup.Docker);
         await network.ShellAsync("ip address add fd00::254/64 dev lan nodad");
-        const string Node = "coreutil node --data-dir /node --address fd00::1 --ingress --private-ports";
+        const string Node = "coreutil node --data-dir /node --address fd00::1 --ingress";
+        const string Endpoint = "export FLEETCTL_ENDPOINT=unix:///node/fleet.sock";
         await host.ShellAsync($"systemd-run -u node -p Delegate=yes {Node} --private-ports-allow fd00::99");
         await host.UntilAsync("journalctl -u node | grep 'open only to the cluster and to fd00::99'");
-        await host.ShellAsync($"export FLEETCTL_ENDPOINT=unix:///node/fleet.sock\n{Units}");
+        Assert.Contains("own.service: no -p names", (await host.RunAsync($"{Endpoint}\n{Units}")).Error, StringComparison.Ordinal);
+        await host.ShellAsync($$"""
+            {{Endpoint}}
+            sed -i 's/-p 7004 box/-p ${PORT}:7004 box/' /units/own.service
+            sed -i 's/^PublishPort=0.0.0.0:/PublishPort=[::]:/' /units/db.container
+            fleetctl deploy --wait 0s /units/*
+            """);
         string published = await host.ShellAsync("docker port db 7001 | grep fd00 | sed 's/.*://'");
-        string chosen = await host.ShellAsync("docker port own 7004 | head -n 1 | sed 's/.*://'");
-        string[] ports = ["[fd00::1]:7000", $"[fd00::1]:{published.Trim()}", $"[fd00::1]:{chosen.Trim()}"];
+        string[] ports = ["[fd00::1]:7000", $"[fd00::1]:{published.Trim()}", "[fd00::1]:7004"];
 
         await host.ShellAsync("grep 'elements.*7000' /run/rules-at-start");
-        await host.UntilAsync($"nft list set inet coreutil ports | grep {chosen.Trim()}");
         await AssertReachedAsync(network, ["[fd00::1]:7002"], closed: ports);
         await network.ShellAsync("ip address del fd00::254/64 dev lan; ip address add fd00::99/64 dev lan nodad");
         await AssertReachedAsync(network, ports, closed: []);
@@ -116,7 +121,8 @@ public sealed class PrivatePortsTests
         await host.ShellAsync("""
             set -e
             nft add table inet coreutil
-            coreutil setup --private-ports-allow 10.0.0.99 2>&1 | grep 'closes nothing'
+            coreutil setup --private-ports=false
+            coreutil setup --private-ports-allow 10.0.0.99 2>&1 | grep 'shuts nobody out'
             docker run -d --stop-timeout 0 -p 0.0.0.0::80 box httpd -f
             printf '%s\n' [Service] 'ExecStart=/usr/bin/docker run --name own --health-cmd false -p 7004 box httpd -f -p 7004' \
               'ExecStop=/usr/bin/docker kill own' [X-Fleet] Port=7004 >/own.service
@@ -145,7 +151,7 @@ public sealed class PrivatePortsTests
     private static async Task<(NspawnHost Member, NspawnHost Worker)> FormClusterAsync(HostNetwork network)
     {
         var hosts = await Task.WhenAll(BootAsync(network, 1, $"{EngineSetup.Docker}\n{Ufw}"), BootAsync(network, 2, EngineSetup.Podman));
-        await hosts[0].ShellAsync("coreutil setup --ingress");
+        await hosts[0].ShellAsync("coreutil setup --ingress --private-ports=false");
         await hosts[1].ShellAsync((await SetupTests.InviteAsync(hosts[0], 1, "--worker"))[0]);
         await hosts[0].ShellAsync(Units);
         await network.ShellAsync("""

@@ -38,9 +38,9 @@ public sealed class RemoteSetupTests
         var hosts = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => BootAsync(network, number)));
         await hosts[1].ShellAsync("mv /usr/sbin/nft /root");
         await hosts[2].ShellAsync("mv /etc/sudoers.d/ann /root");
-        const string Form = $"{Setup} ann@n1 n2 n3 --network 10.0.0.0/24 -- --private-ports --ingress";
+        const string Form = $"{Setup} ann@n1 n2 n3 --network 10.0.0.0/24 -- --ingress";
 
-        string faults = await TypeAsync(laptop, $"! yes yes | {Setup} ann@n1 n2 n3 n4 n5 -- --private-ports");
+        string faults = await TypeAsync(laptop, $"! yes yes | {Setup} ann@n1 n2 n3 n4 n5");
         Assert.Matches("(?s)n3: ann cannot use sudo.*n5: ssh has no connection.*n2: .*'apt-get install -y nftables'", faults);
         await hosts[1].ShellAsync("mv /root/nft /usr/sbin");
         await hosts[2].ShellAsync("mv /root/ann /etc/sudoers.d");

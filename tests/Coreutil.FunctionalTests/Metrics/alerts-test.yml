@@ -286,6 +286,8 @@ tests:
       - { series: 'fleet_alert{job="c",instance="a",name="FleetMachineStalled",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="LinkIsDown",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="ClockIsWrong",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="PortsAreOpen",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="NetworkIsPublic",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="EtcdMemberRefilled",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="DaemonRestarted",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitUnhealthy",subject="s"}', values: 1 stale }
@@ -316,6 +318,8 @@ tests:
           - { labels: '{alertname="FleetMachineStalled",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="LinkIsDown",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="ClockIsWrong",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="PortsAreOpen",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="NetworkIsPublic",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="EtcdMemberRefilled",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="DaemonRestarted",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitUnhealthy",job="c",subject="s"}', value: 1 }

@@ -26,7 +26,9 @@ public sealed class ContainerRouteTests
     public async Task The_containers_of_two_applications_use_the_same_name_and_port()
     {
         await using var network = await HostNetwork.StartAsync();
-        var (member, worker) = await DockerWorker.StartAsync(network, "--ingress");
+
+        // Docker chooses the machine's ports, which only a cluster with open ports allows.
+        var (member, worker) = await DockerWorker.StartAsync(network, "--ingress --private-ports=false");
         var busy = await member.RunAsync("coreutil setup --ingress-ports 80,22", TimeSpan.FromMinutes(2));
         Assert.Matches("the ingress does not .*:22: Address already in use", busy.Error);
         await member.ShellAsync("coreutil setup --ingress-ports 80,443");

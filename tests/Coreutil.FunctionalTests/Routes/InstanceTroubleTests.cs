@@ -12,7 +12,9 @@ public sealed class InstanceTroubleTests
     public async Task A_container_learns_of_its_wrong_address_and_finishes_a_request_before_its_stop()
     {
         await using var network = await HostNetwork.StartAsync();
-        var (member, worker) = await DockerWorker.StartAsync(network, "--ingress");
+
+        // Docker chooses the machine's port, which only a cluster with open ports allows.
+        var (member, worker) = await DockerWorker.StartAsync(network, "--ingress --private-ports=false");
         await worker.ShellAsync("""
             mkdir -p /www/cgi-bin; cd /www; touch index.html
             printf '#!/bin/sh\ntouch /www/begun; sleep 15; echo; printf done' >cgi-bin/slow; chmod +x cgi-bin/slow

@@ -29,13 +29,13 @@ internal sealed class NspawnHost : IAsyncDisposable
     /// <summary>Debian 12, with the programs that tests need.</summary>
     public static string Root => CacheDirectory.Of("bookworm-systemd");
 
-    /// <summary>Debian 13, with little more than systemd.</summary>
+    /// <summary>Debian 13, with little more than systemd and nftables.</summary>
     public static string NewestRoot => CacheDirectory.Of("trixie-systemd");
 
     /// <summary>Debian's unstable branch, with Docker, ufw, needrestart, uutils and sudo-rs.</summary>
     public static string UnstableRoot => $"{CacheDirectory.Of("sid-rented")}:{CacheDirectory.Of("sid-systemd")}";
 
-    /// <summary>Debian 12 below a layer with nftables, ufw, needrestart and WireGuard.</summary>
+    /// <summary>Debian 12 below a layer with ufw, needrestart and WireGuard.</summary>
     public static string NetworkRoot => $"{CacheDirectory.Of("bookworm-net")}:{Root}";
 
     /// <summary>Debian 12 below a layer with Node.js and PostgreSQL, in the notation of an overlay.</summary>

@@ -43,11 +43,21 @@ public sealed partial class ContainerSection
         .Where(secret => !secret.Name.Contains("%i", StringComparison.Ordinal));
 
     /// <summary>The single TCP ports that <c>PublishPort=</c> takes on all addresses of the machine.</summary>
-    public IEnumerable<int> PublishedPorts =>
+    public IEnumerable<int> PublishedPorts => FixedPorts.Where(one => one.Address is "" or "0.0.0.0" or "[::]").Select(one => one.Port);
+
+    /// <summary>The single TCP ports of the machine in <c>PublishPort=</c>. The address is empty if the line names none.</summary>
+    public IEnumerable<(string Address, int Port)> FixedPorts =>
         from line in All("PublishPort")
-        let match = PortOnAllAddresses().Match(line)
+        let match = FixedPort().Match(line)
         where match.Success
-        select int.Parse(match.Groups["port"].Value, CultureInfo.InvariantCulture);
+        select (match.Groups["address"].Value, int.Parse(match.Groups["port"].Value, CultureInfo.InvariantCulture));
+
+    /// <summary>The values of <c>PublishPort=</c> that name no address, as they are written, each with what follows an address.</summary>
+    public IEnumerable<(string Line, string Ports)> BarePorts =>
+        from line in _file.ListValues(Stored, "PublishPort")
+        let parts = line.Split(':')
+        where parts.Length < 3 || parts[0].Length == 0
+        select (line, $"{(parts.Length > 1 ? parts[^2] : "")}:{parts[^1]}");
 
     /// <summary>The value of Podman's <c>--sdnotify</c>, or null.</summary>
     public string? Notification
@@ -104,6 +114,6 @@ public sealed partial class ContainerSection
     [GeneratedRegex("%.")]
     private static partial Regex Specifier();
 
-    [GeneratedRegex(@"\A(0\.0\.0\.0:)?(?<port>[1-9][0-9]{0,4}):[0-9]+(/tcp)?\z")]
-    private static partial Regex PortOnAllAddresses();
+    [GeneratedRegex(@"\A((?<address>[0-9.]+|\[[0-9A-Fa-f:.]+\]):)?(?<port>[1-9][0-9]{0,4}):[0-9]+(/tcp)?\z")]
+    private static partial Regex FixedPort();
 }

@@ -19,7 +19,7 @@ public class MachineOptions
     public Option<bool> EnableV3 { get; } = new("--enable-v3") { Description = "switch etcd's v3 API on for the whole cluster, for good" };
 
     public Option<bool> ClosePorts { get; } =
-        new("--private-ports") { Description = "block outside access to every Port= in the cluster; =false allows it again" };
+        new("--private-ports") { Description = "close every Port= to the outside, as in a new cluster; =false opens them" };
 
     public Option<string> AllowPorts { get; } = new("--private-ports-allow")
     {

@@ -40,7 +40,11 @@ internal static class CheckCommand
         CheckResult[] results = [.. all.Where(result => !result.IsAdvice).OrderByDescending(result => result.Level)];
         context.Out.Write(isJson ? JsonOf(results) : TextOf(results));
         context.Out.Flush();
-        CheckResult.Warn(all.Where(result => result.IsAdvice), warning => context.Error.WriteLine($"{applet}: {warning}"));
+        foreach (var advice in all.Where(result => result.IsAdvice))
+        {
+            context.Error.WriteLine($"{applet}: warning: {advice.Text}");
+        }
+
         return (int)results[0].Level;
     }
 

@@ -4,6 +4,8 @@ using Coreutil.Cluster.Join;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Core.Linux;
+using Coreutil.Core.Net;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleetctl.Setup.Options;
 
@@ -26,6 +28,9 @@ internal sealed class MemberOptions(string applet) : MachineOptions
 
     public Option<string> Wait { get; } =
         new("--wait") { Description = "with --join: try again for this time, such as 10m, while the network or the cluster is not ready" };
+
+    public Option<string> Network { get; } =
+        new("--network") { Description = "let visitors' requests cross this public network between the machines, in plain text" };
 
     public static Option<bool> CreateWorker() =>
         new("--worker") { Description = "invite a machine that runs units, but is no member of etcd and cannot change the cluster" };
@@ -64,6 +69,12 @@ internal sealed class MemberOptions(string applet) : MachineOptions
             target = target with { Patience = patience };
         }
 
+        string? networks = parsed.GetValue(Network);
+        if (networks?.Split(',').FirstOrDefault(IsNoPublicNetwork) is { } wrong)
+        {
+            return Refuse($"--network {wrong} is no public network such as 203.0.113.0/24: in a private one, --address is enough");
+        }
+
         string? group = parsed.GetValue(Group);
         if (!isRestart && group is { Length: > 0 } && new UserDatabase().TryFindGroup(group) is null)
         {
@@ -72,13 +83,13 @@ internal sealed class MemberOptions(string applet) : MachineOptions
 
         string? metrics = parsed.GetValue(Metrics);
         string[]? allowed = ReadAllowed(parsed);
-        return new(target, address, parsed.GetValue(Metadata))
+        return new(target is null ? null : target with { Networks = networks }, address, parsed.GetValue(Metadata))
         {
             Ingress = Ingress.Read(parsed),
             IsForced = parsed.GetValue(Force),
             Metrics = MetricsAddress.TryParse(metrics ?? "", out var endpoint, out _) ? $"{endpoint}" : metrics,
             Group = group,
-            Ports = new(ReadSwitch(parsed, ClosePorts), allowed is null ? null : string.Join(',', allowed)),
+            Ports = new(ReadSwitch(parsed, ClosePorts), allowed is null ? null : string.Join(',', allowed)) { Networks = networks },
             EnablesV3 = parsed.GetValue(EnableV3),
         };
 
@@ -88,4 +99,6 @@ internal sealed class MemberOptions(string applet) : MachineOptions
             return null;
         }
     }
+
+    private static bool IsNoPublicNetwork(string text) => PrivatePorts.ParseNetwork(text) is not { } network || !PublicAddress.IsIn(network);
 }

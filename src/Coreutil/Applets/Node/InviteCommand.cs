@@ -17,7 +17,7 @@ internal static class InviteCommand
         try
         {
             var (command, warnings) = await InvitationSocket.AskAsync(socket, isWorker, cancel);
-            Array.ForEach(warnings, warning => context.Error.WriteLine($"node: warning: {warning}"));
+            Array.ForEach(warnings, warning => context.Error.WriteLine($"node: note: {warning}"));
             double minutes = Invitations.Validity.TotalMinutes;
             await context.Error.WriteLineAsync(
                 $"Run this in a shell of root on the new machine within {minutes} minutes. It is for one machine.");

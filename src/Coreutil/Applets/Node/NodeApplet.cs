@@ -48,7 +48,7 @@ internal static class NodeApplet
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             data, name, member.Address, port, listen, member.Join, member.Token, member.Force, confdir, member.Metadata, member.Metrics,
-            member.Group, member.EnableV3, member.Wait, member.ClosePorts, member.AllowPorts, leaves, invite,
+            member.Group, member.EnableV3, member.Wait, member.ClosePorts, member.AllowPorts, member.Network, leaves, invite,
             new TokenCommand(context, Declaration.Name, FindPlace, parsed => NodeRequest.CommandFor(DirectoryOf(parsed))).Create(),
             LeaveCommand.Create(context, Declaration.Name, FindPlace),
             CheckCommand.Create(context, Declaration.Name, FindChecks),
@@ -123,7 +123,7 @@ internal static class NodeApplet
             };
             if (!request.Ingress.IsEnabled && IngressConfig.FindUnused(choices.Ingress) is { } unused)
             {
-                await context.Error.WriteLineAsync($"node: warning: {unused}");
+                await context.Error.WriteLineAsync($"node: note: {unused}");
             }
 
             return await NodeCommand.RunAsync(context, request, cancel);

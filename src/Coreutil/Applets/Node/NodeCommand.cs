@@ -70,6 +70,7 @@ internal static partial class NodeCommand
         await member.PrepareAsync(line => context.Error.WriteLine($"node: {line}"), context.Time, cancel);
         await using var store = await NodeStore.StartAsync(member, logs.CreateLogger("etcd"), context.Time, cancel);
         watchdog.IsAlive = () => store.Server?.IsAlive() != false;
+        await NewNode.ChoosePortsAsync(request, line => context.Error.WriteLine($"node: {line}"), context.Time, cancel);
         using var localId = member.HoldLocalId();
         var config = member.ReadFleetConfig();
         var manager = LocalUnitManager.Embedded(config);

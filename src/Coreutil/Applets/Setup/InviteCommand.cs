@@ -20,7 +20,7 @@ internal static class InviteCommand
         await using var invitations = new SetupInvitations(logs.CreateLogger("setup"), context.Time);
         foreach (string warning in await invitations.OfferAsync(isWorker, etcd, machines, cancel))
         {
-            await context.Error.WriteLineAsync($"setup: warning: {warning}");
+            await context.Error.WriteLineAsync($"setup: note: {warning}");
         }
 
         string advice = machines == 1 ? "this line on the new machine" : "one of these lines on each new machine";

@@ -23,13 +23,14 @@ internal static class SetupApplet
         ManSection = 8,
         CreateCommand = CreateCommand,
         Style = CommandLineStyle.ModernWith(new("""
-            Common options: --ingress --private-ports --acme-email --backup --fence --address --group
-            Joining and upgrading: --join --token --wait --force --rolling --accept-missing
+            Common options: --ingress --acme-email --backup --fence --address --group
+            Joining and upgrading: --join --token --network --wait --force --rolling --accept-missing
             The ingress: --ingress-ports --ingress-trusted-proxies --ingress-proxy-protocol --ingress-log --acme-url
+            The ports of units: --private-ports --private-ports-allow
             An existing etcd 3: --etcd --etcd-ca-file --etcd-cert-file --etcd-key-file --etcd-user --etcd-password-file
             Machines: list check invite token remove leave downgrade
             Backups: backup restore
-            $ coreutil setup --ingress --private-ports --acme-email you@example.com
+            $ coreutil setup --ingress --acme-email you@example.com
             $ coreutil setup invite --machines 2
             $ fleetctl setup --release out/release root@n1 root@n2 root@n3 -- --ingress
             """)),
@@ -44,7 +45,7 @@ internal static class SetupApplet
         var root = new Command(Declaration.Name, Declaration.Summary)
         {
             member.Join, member.Token, member.Force, member.Address, member.Metadata, member.Metrics, member.Group, member.EnableV3,
-            member.Wait, member.ClosePorts, member.AllowPorts,
+            member.Wait, member.ClosePorts, member.AllowPorts, member.Network,
             CreateInvite(context),
             new TokenCommand(context, Declaration.Name, FindPlace, _ => "coreutil setup").Create(),
             LeaveCommand.Create(context, Declaration.Name, FindPlace),

@@ -1,4 +1,5 @@
 using Coreutil.Applets.Membership;
+using Coreutil.Applets.Setup.Migrations;
 using Coreutil.Cluster.Backups;
 using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Rolling;
@@ -19,6 +20,11 @@ internal static class SetupCommand
         }
 
         RestorePlan.RefuseIfInterrupted(LocalCluster.Root);
+        if (choices.Join is null && await LocalCluster.TryReadAsync(context.Time, cancel) is var (ownId, snapshot))
+        {
+            choices = choices with { Ports = await UpgradePreview.RunAsync(context, snapshot, ownId, choices.Ports, Report, cancel) };
+        }
+
         var steps = new SetupSteps(context.ExecutablePath, Report, context.Progress, context.Time);
         var result = isRolling
             ? await new RollingSetup(steps, acceptsMissing, Report, context.Time).RunAsync(choices, cancel)

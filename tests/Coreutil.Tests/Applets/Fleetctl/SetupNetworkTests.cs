@@ -6,7 +6,7 @@ namespace Coreutil.Tests.Applets.Fleetctl;
 // docs/reference/remote-setup.md, "Addresses" and "Firewalls". Each host has 10.0.0.N, and the first has begun its cluster at 203.0.113.1.
 public sealed class SetupNetworkTests : IDisposable
 {
-    private const string Packages = "has=docker;has=restic;has=nft;archive=sum";
+    private const string Packages = "has=docker;has=restic;archive=sum";
     private const string Routes = "route=default via 203.0.113.254 dev eth0;route=10.0.0.0/24 dev eth1 scope link";
     private const string Listed = "cluster=a;has=ca-key;machine=1... 203.0.113.1 n1 member up registered";
     private const string First = $"{Packages};{Listed};own=203.0.113.1;address=203.0.113.1";
@@ -55,6 +55,40 @@ public sealed class SetupNetworkTests : IDisposable
 
         Assert.Equal(["n1: it has no address in 192.168.0.0/24, so it stays at 203.0.113.1"], WarningsOf(plan));
         Assert.Equal(faults, FaultsOf(plan).Count(fault => fault.StartsWith("n2: it calls n1 from 203.0.113.2", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(null, "add --network 10.0.0.0/24 before --, or --network 203.0.113.0/30 if you mean it")]
+    [InlineData("203.0.113.0/30", null)]
+    [InlineData("0.0.0.0/0", null)]
+    [InlineData("10.0.0.0/24", null)]
+    public void A_join_over_a_public_address_needs_its_network(string? network, string? fault)
+    {
+        _hosts.Network = network;
+
+        var plan = _hosts.Plan(First, $"{Packages};{Routes};address=172.17.0.1;address=203.0.113.2;source=203.0.113.1 203.0.113.2");
+
+        Assert.Equal(fault, FaultsOf(plan).SingleOrDefault()?.Split("public address: ")[1]);
+        Assert.Equal(network == "10.0.0.0/24" ? "10.0.0.2" : "203.0.113.2", plan.Addresses.Of(plan.Hosts[1]));
+    }
+
+    [Theory]
+    [InlineData("0.7.0", "y\ny\n", "--private-ports", "203.0.113.0/30")]
+    [InlineData("0.7.0", "n\nn\n", "--private-ports=false", null)]
+    [InlineData("0.7.0", "", "", null)]
+    [InlineData("0.7.0;allowed=", "y\n", "", "203.0.113.0/30")]
+    [InlineData("0.8.0", "y\ny\n", "", null)]
+    public async Task An_upgrade_asks_for_the_choices_that_the_cluster_lacks(string version, string typed, string options, string? network)
+    {
+        _hosts.Network = null;
+        string both = $"{First};machine=2... 203.0.113.2 n2 member up registered;version={version}";
+        var context = new Screen().Context with { In = new StringReader(typed), IsInputTerminal = true, ErrorTerminal = new(80, false) };
+        var surveyed = _hosts.Plan(both, $"own=203.0.113.2;{both}");
+
+        var plan = await UpgradeChoices.AskAsync(surveyed, context, TestContext.Current.CancellationToken);
+
+        Assert.Equal((options, network), (string.Join(' ', plan.Options.Words), plan.Network?.ToString()));
+        Assert.Equal("1 restart,2 restart", await ListStepsAsync(plan));
     }
 
     [Theory]

@@ -56,7 +56,18 @@ public sealed class SetupPlanTests : IDisposable
     [InlineData("--private-ports --backup=vault", "'dnf install -y nftables restic'")]
     [InlineData("--private-ports=false --backup vault", "'dnf install -y restic'")]
     public void An_option_needs_its_package(string options, string command) =>
-        Assert.Matches(command, Assert.Single(FaultsOf(Plan($"has=dnf;{Member}") with { Options = new(options.Split(' ')) })));
+        Assert.Matches(command, Assert.Single(FaultsOf(Plan($"has=dnf;no-nft;{Member}") with { Options = new(options.Split(' ')) })));
+
+    [Theory]
+    [InlineData("", "", 1)]
+    [InlineData("", "--private-ports=false", 0)]
+    [InlineData($"allowed=;{Down}", "", 0)]
+    public void A_new_cluster_needs_nftables_unless_its_ports_are_opened(string facts, string options, int faults)
+    {
+        _hosts.Options = options;
+
+        Assert.Equal(faults, FaultsOf(Plan($"has=dnf;no-nft;{facts}")).Count(one => one.Contains("-y nftables", StringComparison.Ordinal)));
+    }
 
     [Theory]
     [InlineData("1 install,1 begin,2 install,2 join", "", "Welcome!")]

@@ -46,6 +46,7 @@ internal sealed class SketchedHosts : IDisposable
     private static HostSurvey SurveyOf(string facts, int index)
     {
         string[] lines = $"{facts};id={index + 1};address=10.0.0.{index + 1};processor=x86_64;has=systemd;has=tar;has=gzip".Split(';');
+        lines = lines.Contains("no-nft") ? lines : [.. lines, "has=nft"];
         return new(new(new() { Tunnel = $"n{index + 1}" }, new Screen().Context), lines.Contains("worker"), lines);
     }
 }

@@ -17,6 +17,9 @@ public sealed class MemberOptionsTests
     [InlineData("--join n1,n2/path", "copy the whole line")]
     [InlineData("--private-ports-allow 10.0.0.1,10.0.0.5/8", "10.0.0.5/8 is neither")]
     [InlineData("--private-ports-allow ::ffff:10.0.0.1", "is neither")]
+    [InlineData("--network 10.0.0.0/24", "is no public network")]
+    [InlineData("--network 203.0.113.0/24,fd00::/8", "fd00::/8 is no public network")]
+    [InlineData("--network lan", "is no public network")]
     [InlineData("--ingress-ports 80", "HTTP_PORT,HTTPS_PORT")]
     [InlineData("--acme-email a@b.org\nFLEET_FENCE=false", "takes no line break")]
     [InlineData("--acme-email o'neil@b.org", "takes no line break")]
@@ -56,7 +59,7 @@ public sealed class MemberOptionsTests
     private MemberChoices? Read(string line)
     {
         var options = new MemberOptions("setup");
-        var command = new Command("setup") { options.Join, options.Wait, options.ClosePorts, options.AllowPorts };
+        var command = new Command("setup") { options.Join, options.Wait, options.ClosePorts, options.AllowPorts, options.Network };
         options.Ingress.All.ToList().ForEach(command.Add);
         var context = TestNodes.Context(TextWriter.Null, _error);
         var withToken = context with { Environment = context.Environment.Add(JoinToken.Variable, new('a', 96)) };

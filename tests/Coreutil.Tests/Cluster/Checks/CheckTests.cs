@@ -149,7 +149,7 @@ public sealed class CheckTests : IAsyncDisposable
         var roster = new Roster(kind == "outside the roster" ? [] : [host], isClosed: true) { PrivatePorts = new(IsOn: true, "") };
         var facts = new ClusterFacts(roster, new RegistrySnapshot { Machines = Fleets.ClusterOf([machine]).Machines }, Members: []);
 
-        var result = Assert.Single(PortRules.Check(facts, [host.Address], "setup"));
+        var result = Assert.Single(PortRules.Check(facts, "setup"));
 
         Assert.Matches(expected, $"{result.Level} {result.Text}");
         Assert.False(result.IsAdvice);
@@ -162,21 +162,6 @@ public sealed class CheckTests : IAsyncDisposable
 
         Assert.Matches("lacks fencing", CheckRules.OfProtection(fenced, Protection.None, hasMember: false).Text);
         Assert.Equal(Level.Ok, CheckRules.OfProtection(fenced, fenced.Protection, hasMember: false).Level);
-    }
-
-    [Theory]
-    [InlineData("", 0)]
-    [InlineData("Port=80", 1)]
-    public void A_second_address_that_is_public_matters_once_any_unit_has_a_port(string setting, int warnings)
-    {
-        string text = $"[Service]\nExecStart=/a\n[X-Fleet]\n{setting}\n";
-        var job = Job.Planned("web.service", new(UnitText.HashOf(text), text), TargetState.Launched);
-        var registry = new RegistrySnapshot { Jobs = Fleets.ClusterOf([], job, Fleets.Job("plain.service")).Jobs };
-        var roster = new Roster([], isClosed: true) { PrivatePorts = PrivatePorts.Off };
-
-        var results = PortRules.Check(new(roster, registry, Members: []), ["10.0.0.1", "203.0.113.1"], "setup");
-
-        Assert.Equal(warnings, results.Count(result => result.IsAdvice));
     }
 
     [Fact]

@@ -64,7 +64,7 @@ public sealed class JoinStepsTests : PreparedMember
 
         await JoinAsync(Target);
 
-        string warnings = $"^warning: .*cannot connect.*\nwarning: the clock.*\nwarning: {PreviousRelease.Version} runs";
+        string warnings = $"^note: .*cannot connect.*\nnote: the clock.*\nnote: {PreviousRelease.Version} runs";
         Assert.Matches(warnings, string.Join('\n', Reports));
     }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Cluster.Entry;
 using Coreutil.Cluster.Join;
 using Coreutil.Core.Tasks;
@@ -51,7 +52,7 @@ public sealed class PortSwitchTests : IAsyncLifetime
 
         await Store.WriteAsync(_on, Cancel);
         await ApplyAsync(_on);
-        Assert.Matches("^warning: .*no nft", _reports[0]);
+        Assert.Matches("^note: .*no nft", _reports[0]);
     }
 
     [Fact]
@@ -61,7 +62,7 @@ public sealed class PortSwitchTests : IAsyncLifetime
     [Theory]
     [InlineData(true, null, true, "10.0.0.0/8", true)]
     [InlineData(false, null, false, "10.0.0.0/8", false)]
-    [InlineData(null, "fd00::1", false, "fd00::1", true)]
+    [InlineData(null, "", false, "", true)]
     public async Task One_option_keeps_the_value_of_the_other(bool? isOn, string? allowed, bool endsOn, string networks, bool isChange)
     {
         var wanted = new PrivatePorts(endsOn, networks);
@@ -71,7 +72,37 @@ public sealed class PortSwitchTests : IAsyncLifetime
         Assert.Equal(isChange, await CommandOf(new(isOn, allowed)).ApplyAsync(Cancel).Soon());
 
         Assert.Equal(wanted, (await Store.ReadAsync(Cancel)).PrivatePorts);
-        Assert.Equal(isOn is null, _reports[0].Contains("closes nothing", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1", null, true)]
+    [InlineData("10.0.0.1", false, false)]
+    [InlineData("127.0.0.1", null, null)]
+    [InlineData("::1", null, null)]
+    public void A_new_node_closes_its_ports_unless_its_address_is_loopback(string address, bool? option, bool? isOn) =>
+        Assert.Equal(isOn, FirstPorts.OfNode(new(option, Allowed: null), IPAddress.Parse(address))?.IsOn);
+
+    [Fact]
+    public async Task A_list_of_networks_is_no_choice_of_open_ports()
+    {
+        var refusal = await Assert.ThrowsAsync<JoinException>(() => CommandOf(new(IsOn: null, "10.0.0.9")).ApplyAsync(Cancel));
+        await CommandOf(new(IsOn: null, "")).ApplyAsync(Cancel).Soon();
+
+        Assert.Matches("shuts nobody out: add --private-ports", refusal.Message);
+        Assert.Null((await Store.ReadAsync(Cancel)).PrivatePorts);
+    }
+
+    [Fact]
+    public async Task A_named_network_joins_the_earlier_ones()
+    {
+        Assert.True(await NameAsync("203.0.113.0/24"));
+        Assert.True(await NameAsync("2001:db8::/32"));
+        Assert.False(await NameAsync("203.0.113.0/24"));
+
+        var roster = await Store.ReadAsync(Cancel);
+        Assert.Equal(("203.0.113.0/24,2001:db8::/32", null), (roster.Networks.Named, roster.PrivatePorts));
+
+        Task<bool> NameAsync(string network) => CommandOf(new() { Networks = network }).NameNetworksAsync(Cancel);
     }
 
     [Fact]
@@ -156,7 +187,7 @@ public sealed class PortSwitchTests : IAsyncLifetime
 
         await ApplyAsync(_on);
 
-        Assert.Matches("^warning: .*does not answer", _reports[0]);
+        Assert.Matches("^note: .*does not answer", _reports[0]);
     }
 
     [Fact]

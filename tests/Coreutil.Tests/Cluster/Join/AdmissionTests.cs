@@ -89,6 +89,25 @@ public sealed class AdmissionTests : PreparedMember
         Assert.True(reply.Roster is { Members: [], Own.MemberId: null });
     }
 
+    [Theory]
+    [InlineData(null, "", null)]
+    [InlineData("198.51.100.0/24", "", null)]
+    [InlineData("0.0.0.0/0", "", "203.0.113.2")]
+    [InlineData(null, "203.0.113.0/24", "203.0.113.0/24")]
+    public async Task A_join_over_a_public_address_needs_its_network(string? given, string named, string? stored)
+    {
+        await StartAsync();
+        await Store.Roster.WriteAsync(new PublicNetworks(named), Cancel);
+
+        // The member tries no port of a worker outside a trial, so nothing is sent to this address.
+        var request = RequestOf(MachineNamed("w") with { Address = IPAddress.Parse("203.0.113.2") }) with { Networks = given };
+        var failure = await Record.ExceptionAsync(() => AdmitAsync(request, _forWorker));
+
+        var roster = await ReadRosterAsync();
+        Assert.Matches(stored is null ? "plain text.* --network 203.0.113.2/32 if you mean it" : "^$", failure?.Message ?? "");
+        Assert.Equal((stored is not null, stored ?? ""), (roster.Hosts.ContainsKey("w"), roster.Networks.Named));
+    }
+
     private static JoinRequest RequestOf(ClusterMember machine) =>
         new("secret", "claim", machine.Name, machine.PeerUrl, machine.AsHost(machine.Name, MachineKey.Make()));
 

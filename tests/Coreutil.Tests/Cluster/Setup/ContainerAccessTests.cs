@@ -36,7 +36,7 @@ public sealed class ContainerAccessTests
 
     [Theory]
     [InlineData("", "^$")]
-    [InlineData("no-such-bridge", "^warning: .*can read all keys.*\nwarning: no bridge")]
+    [InlineData("no-such-bridge", "^note: .*can read all keys.*\nnote: no bridge")]
     public async Task Each_run_warns_while_the_setting_is_on(string names, string warnings)
     {
         var (file, told) = (Path.GetTempFileName(), new SharedText());

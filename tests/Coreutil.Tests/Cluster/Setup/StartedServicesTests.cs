@@ -24,6 +24,38 @@ public sealed class StartedServicesTests : PreparedMember
         Assert.Equal(Store.Own with { MemberId = member.IdText }, (await ReadRosterAsync()).Hosts["a"]);
     }
 
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(false, false)]
+    public async Task A_new_cluster_closes_its_ports_unless_its_owner_opens_them(bool? option, bool isOn)
+    {
+        await Etcd.StartAsync();
+        var services = new StartedServices(Member, Files, Place.FleetSocket, TimeProvider.System) { Ports = new(option, null) };
+
+        await services.RegisterAsync(Cancel);
+
+        Assert.Equal(isOn, (await ReadRosterAsync()).PrivatePorts?.IsOn);
+    }
+
+    [Theory]
+    [InlineData("a roster")]
+    [InlineData("another machine")]
+    [InlineData("a unit")]
+    public async Task An_existing_cluster_keeps_its_ports(string has)
+    {
+        await (has == "a roster" ? StartAsync() : Etcd.StartAsync());
+        await PublishAsync(new() { Id = has == "another machine" ? "b" : "a" });
+        if (has == "a unit")
+        {
+            using var registry = Store.OpenRegistry();
+            await registry.PutUnitAsync("a.service", "inactive", [new("Service", "ExecStart", "/a")], Cancel);
+        }
+
+        await Services.RegisterAsync(Cancel);
+
+        Assert.Null((await ReadRosterAsync()).PrivatePorts);
+    }
+
     [Fact]
     public async Task A_removed_worker_is_told_so_at_once()
     {

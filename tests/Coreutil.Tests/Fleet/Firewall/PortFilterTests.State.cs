@@ -53,6 +53,17 @@ public sealed partial class PortFilterTests
     }
 
     [Fact]
+    public async Task A_machine_that_has_never_had_nft_refuses_a_port_and_logs_no_failure()
+    {
+        _nft.Obstacle = "that needs root";
+        var filter = await StartAsync(_on);
+
+        await Assert.ThrowsAsync<IOException>(() => CloseAsync(filter, 5432));
+
+        Assert.Equal(("that needs root", 0, 0), (filter.State.Error, _nft.Calls, _log.Count("Cannot update")));
+    }
+
+    [Fact]
     public async Task A_unit_without_a_port_starts_although_nft_fails()
     {
         var filter = await StartAsync(_on);

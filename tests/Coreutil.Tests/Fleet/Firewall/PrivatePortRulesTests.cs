@@ -31,7 +31,11 @@ public sealed class PrivatePortRulesTests
         Assert.Equal(1, exit);
         Assert.Matches("no machine can keep its Port= private: .* it is not in the roster", text);
 
+        Assert.Matches("'coreutil setup --private-ports=false'", fleet.Fleetctl($"start {file}").Text);
+
+        Restart(fleet.Machines[1], machine => machine.PortFilter = new());
         fleet.Start(_database, "db");
+        Restart(fleet.Machines[1], machine => machine.PortFilter = new("nft is missing"));
         Assert.Equal("", fleet.Running);
         Assert.Contains("it cannot keep Port= private: nft is missing", fleet.Fleetctl("why db").Text, StringComparison.Ordinal);
 
@@ -47,30 +51,11 @@ public sealed class PrivatePortRulesTests
         }
     }
 
-    [Theory]
-    [InlineData("203.0.113.1", false, true)]
-    [InlineData("2001:db8::1", false, true)]
-    [InlineData("203.0.113.1", true, false)]
-    [InlineData("172.31.0.1", false, false)]
-    [InlineData("100.64.0.1", false, false)]
-    [InlineData("fd00::1", false, false)]
-    public void Deploy_and_check_warn_of_open_ports_on_a_public_address(string address, bool isOn, bool warns)
-    {
-        var facts = FactsOf(Native with { PublicIp = address, HasPrivatePorts = isOn, PortFilter = new(Applied: _on.Mark) });
-        var job = Job.Planned("db.service", new(UnitText.HashOf(_database), _database), TargetState.Launched);
-
-        var verdict = AdmissionRules.Judge(new(facts.Registry, [job]) { Kind = ProposalKind.Deployment });
-
-        Assert.Null(verdict.Refusal);
-        Assert.Equal(warns, verdict.Warnings.Any(warning => warning.Contains(address, StringComparison.Ordinal)));
-        Assert.Equal(warns, PortRules.Check(facts, [address], "setup").Any(result => result.Level == Level.Warning));
-    }
-
     [Fact]
     public void Open_ports_change_neither_the_output_nor_the_exit_code_of_check()
     {
-        var facts = FactsOf(new() { Id = "a", PublicIp = "203.0.113.1", PortFilter = new() });
-        CheckResult[] results = [new("disk", Level.Ok, "free"), .. PortRules.Check(facts, ["203.0.113.1"], "setup")];
+        var facts = FactsOf(new() { Id = "a", PublicIp = "203.0.113.1", PortFilter = new() }, hasChoice: false);
+        CheckResult[] results = [new("disk", Level.Ok, "free"), .. PortRules.Check(facts, "setup")];
         using StringWriter output = new(), error = new();
         var context = new AppletContext
         {
@@ -93,7 +78,7 @@ public sealed class PrivatePortRulesTests
     [InlineData("-p 5432", "5432", false, false)]
     [InlineData("-p ${PORT}:5432", "5432", true, false)]
     [InlineData("-p ${PORT}:5432", "auto", true, false)]
-    public void A_port_that_only_the_running_container_tells_is_named(string flags, string port, bool isOn, bool warns)
+    public void A_port_that_only_the_running_container_tells_is_refused_in_a_new_file(string flags, string port, bool isOn, bool isGap)
     {
         var facts = FactsOf(Native with { PublicIp = "10.0.0.1", HasPrivatePorts = isOn, PortFilter = new(Applied: _on.Mark) });
         string text = $"[Service]\nExecStart=/usr/bin/docker run --name db {flags} pg\n[X-Fleet]\nPort={port}\n";
@@ -102,8 +87,9 @@ public sealed class PrivatePortRulesTests
 
         var verdict = AdmissionRules.Judge(new(facts.Registry, [job]));
 
-        Assert.Equal(warns, verdict.Warnings.Any(warning => warning.Contains("no -p names", StringComparison.Ordinal)));
-        Assert.Equal(warns, PortRules.Check(later, ["10.0.0.1"], "setup").Any(result => result.IsAdvice));
+        Assert.Matches(isGap ? "no -p names" : "^$", verdict.Refusal ?? "");
+        Assert.Null(AdmissionRules.Judge(new(later.Registry, [job])).Refusal);
+        Assert.Equal(isGap, PortRules.Check(later, "setup").Any(result => result.IsAdvice));
     }
 
     [Fact]
@@ -144,8 +130,8 @@ public sealed class PrivatePortRulesTests
 
     private static MachineState Native => Fleets.Machine("a") with { IsNative = true };
 
-    private static ClusterFacts FactsOf(MachineState machine) => new(
+    private static ClusterFacts FactsOf(MachineState machine, bool hasChoice = true) => new(
         new([new(machine.Id, machine.PublicIp, 2379, "")], isClosed: true) { PrivatePorts = machine.HasPrivatePorts ? _on : null },
-        RegistrySnapshot.Empty with { Machines = RegistrySnapshot.Empty.Machines.Add(machine.Id, machine) },
+        RegistrySnapshot.Empty with { Machines = RegistrySnapshot.Empty.Machines.Add(machine.Id, machine), HasPortChoice = hasChoice },
         Members: []);
 }

@@ -1,0 +1,45 @@
+using Coreutil.Core.Releases;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleetctl.Migrations;
+
+/// <summary>Tells the owner of a cluster of 0.7.0 what the defaults of 0.8.0 will do there.</summary>
+public static class SafeDefaults
+{
+    private const string Fence = "stops on a machine that is cut off, before it starts elsewhere; Surge=true lets it run on";
+
+    private static readonly Version _first = new(0, 8);
+
+    /// <summary>True if the release has these defaults, and so also the option <c>--network</c>.</summary>
+    public static bool AreIn(string version) => ReleaseRule.ReleaseOf(version) >= _first;
+
+    /// <param name="snapshot">Null if the caller cannot read the cluster's units.</param>
+    public static IEnumerable<string> Describe(RegistrySnapshot? snapshot)
+    {
+        yield return $"the upgrade to {_first} restarts no unit. Its defaults will do this:";
+        if (snapshot is null)
+        {
+            yield return $"- a deployed single service without Port= {Fence}. The first member names them before it restarts";
+        }
+
+        yield return "- a deployed unit keeps its access to etcd until its file changes, and then writes only below its Keys=";
+        yield return "- only root, the group of --group and logins of etcd read fleet's keys";
+        yield return "- the socket serves no dashboard: run 'fleetctl dashboard' in place of ssh -L";
+        yield return "- journals show *** for a unit's secrets, and a worker reads only those of its own units";
+        yield return "- present workers and tokens keep their rights, and a new token gives secrets only with --app";
+        yield return "- a new or changed file with a known harm is refused, with the line to add; stored files still fail over and roll back";
+        if (Names(snapshot?.Jobs.Values.Where(HasBarePort).Select(job => job.Service) ?? []) is { Length: > 0 } bare)
+        {
+            yield return $"- the next file of each of these needs an address in PublishPort=: {bare}";
+        }
+    }
+
+    /// <summary>Names the services whose clients the owner must think of before the ports close.</summary>
+    public static string NameServicesWithPorts(RegistrySnapshot snapshot) =>
+        Names(snapshot.Jobs.Values.Where(job => job.Requirements.Service.EndpointPort is not null).Select(job => job.Service));
+
+    private static bool HasBarePort(Job job) => job.Application.Container?.BarePorts.Any() == true;
+
+    private static string Names(IEnumerable<string> units) => string.Join(", ", units.Distinct());
+}
