@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Heap;
 using Coreutil.Etcd.Server.Http;
@@ -62,7 +63,11 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var limit = ConnectionLimit.OfProcess(_log);
         _bridges = new BridgePorts(config, limit, _log, time);
         _clientLoops = new SocketLoops(SocketLoops.OfMachine);
-        _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops) { MostStreams = config.MaximumStreams };
+        _clients = new Listeners(_log, time, limit, PortKind.Client, _clientLoops)
+        {
+            MostStreams = config.MaximumStreams,
+            Callers = CallerLookup.For(config),
+        };
         _peers = new Listeners(_log, time, limit, PortKind.Peer) { ServesWorkers = config.PeerRules is not null };
     }
 

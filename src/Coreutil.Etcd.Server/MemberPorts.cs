@@ -26,14 +26,15 @@ internal sealed class MemberPorts
         MemberLog log, CancellationToken draining, CancellationToken stopping)
     {
         var auth = new AuthStore(member.Store, config.PasswordCost, log);
-        _access = new(auth, new Passwords(), !config.ProtectedKeys.IsEmpty);
+        var unitKeys = config.UnitKeyRules is { } ofUnits ? new UnitKeys(ofUnits) : null;
+        _access = new(auth, new Passwords(), !config.ProtectedKeys.IsEmpty, unitKeys);
         Corruption = new(member, config.CorruptionCheckInterval, log);
         V3 = new(member, log);
         var guard = new BrowserGuard(config);
         var protectedKeys = new ProtectedKeys(config.ProtectedKeys, _access);
         var watches = new WatchHandler(config.MaximumWatches, member.Store, watchers, metrics, draining);
         var keys = new KeysHandler(config, member, _access, protectedKeys, watches, statistics, metrics);
-        var v3 = new V3Member(config, member, new(member.Store, auth, config.ProtectedKeys, config.TokenLifetime));
+        var v3 = new V3Member(config, member, new(member.Store, auth, config.ProtectedKeys, config.TokenLifetime, unitKeys));
         var calls = new V3Handler(v3, () => V3Methods.Of(v3, auth, _access, Corruption), draining);
         var ofEtcd3 = new Etcd3Metrics(member, metrics, calls.ListCounts);
         var measured = new MetricsHandler(member, watchers, statistics, metrics, ofEtcd3, Corruption, logDirectory, snapshotDirectory);

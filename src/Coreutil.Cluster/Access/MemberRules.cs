@@ -32,7 +32,7 @@ public sealed class MemberRules : IPeerRules
 
     public string GuardedKey => _paths.Root;
 
-    /// <summary>The peer port opens only after <see cref="RunAsync"/> has got the store.</summary>
+    /// <summary>The ports open only after <see cref="RunAsync"/> has got the store.</summary>
     private IMemberStore Store => _store!;
 
     /// <summary>A new member replays the log from its beginning, where the present members may be missing.</summary>
@@ -60,7 +60,12 @@ public sealed class MemberRules : IPeerRules
     public static EtcdConfig Apply(EtcdConfig config, RosterFile file, TimeProvider time)
     {
         var rules = new MemberRules(file, time);
-        return config with { PeerRules = rules, PeerTls = config.PeerTls with { Clients = rules._clients, Servers = rules._servers } };
+        return config with
+        {
+            PeerRules = rules,
+            PeerTls = config.PeerTls with { Clients = rules._clients, Servers = rules._servers },
+            UnitKeyRules = new UnitKeyRules(rules._paths, file.Own.Id, () => rules.Store, () => rules.Current.Hosts.Keys),
+        };
     }
 
     public async Task RunAsync(IMemberStore store, CancellationToken cancel)

@@ -24,7 +24,7 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
     {
         if (ReadRoster(joining) is { } roster)
         {
-            await RunInRosterAsync(config, joining, roster, cancel);
+            await RunInRosterAsync(config with { FleetSocket = InstalledServices.FleetSocket }, joining, roster, cancel);
             return;
         }
 

@@ -2,6 +2,7 @@ using System.Net;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Migrations.History;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Uploads;
@@ -81,6 +82,8 @@ public sealed class ClusterStore : IDisposable
 
         if (known != own)
         {
+            // The first unit of a new cluster must not count as one of an earlier release.
+            await RecordKeyAccessAsync(cancel);
             await Roster.WriteAsync(own, cancel);
         }
 
@@ -91,6 +94,10 @@ public sealed class ClusterStore : IDisposable
 
         await CloseRosterIfCompleteAsync(cancel);
     }
+
+    /// <summary>Carries out <see cref="FormerKeyAccess"/>. An external etcd confines no unit, so it needs no record.</summary>
+    public Task RecordKeyAccessAsync(CancellationToken cancel) =>
+        Members is null ? Task.CompletedTask : FormerKeyAccess.RecordAsync(Keys, Paths, cancel);
 
     /// <exception cref="JoinException">The store says that this machine was removed.</exception>
     public async Task RefuseIfRemovedAsync(CancellationToken cancel)

@@ -18,7 +18,7 @@ public static partial class ClusterMigrations
     {
         HashStoredToken(place, log);
         await roster.FirstReading.WaitAsync(cancel);
-        while (!roster.Current.IsClosed && !roster.Own.IsWorker && !await TryCloseRosterAsync(place, time, cancel))
+        while (!roster.Own.IsWorker && !await TryUpdateStoreAsync(place, time, cancel))
         {
             await Task.Delay(_retry, time, cancel);
         }
@@ -42,15 +42,16 @@ public static partial class ClusterMigrations
         }
     }
 
-    /// <summary>
-    /// Up to 0.7.0, a roster stayed open until the first worker, removal or restore. Returns false if the store did not answer.
-    /// A member that still has to register its key closes the roster itself.
-    /// </summary>
-    private static async Task<bool> TryCloseRosterAsync(ClusterPlace place, TimeProvider time, CancellationToken cancel)
+    /// <summary>Returns false if the store did not answer.</summary>
+    private static async Task<bool> TryUpdateStoreAsync(ClusterPlace place, TimeProvider time, CancellationToken cancel)
     {
         try
         {
             using var store = new ClusterStore(place.Files, place.StoreSocket, time);
+            await store.RecordKeyAccessAsync(cancel);
+
+            // Up to 0.7.0, a roster stayed open until the first worker, removal or restore. A member that still has to register its key
+            // closes the roster itself.
             await store.CloseRosterIfCompleteAsync(cancel);
             return true;
         }

@@ -118,6 +118,7 @@ public sealed class NodeMember(NodeRequest request)
         ListenClientUrls = [request.Member.RootSocket, .. request.ClientListeners],
         AdvertiseClientUrls = request.AdvertisedClientUrls,
         ProtectedKeys = [new FleetConfig().EtcdKeyPrefix, .. Files.Protection.Keys],
+        FleetSocket = NodeRequest.FleetSocketIn(request.DataDirectory).LocalPath,
         EnablesV3 = request.EnablesV3,
     });
 

@@ -8,11 +8,15 @@ namespace Coreutil.Etcd.Server.Auth;
 /// Decides whether a request is allowed (etcd.md §3). A request without credentials has the guest role, and the rule for single keys applies even if it is
 /// recursive. A request with wrong credentials has no role.
 /// </summary>
-internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool hasProtectedKeys = false)
+internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool hasProtectedKeys = false, UnitKeys? unitKeys = null)
 {
     private const string Scheme = "Basic ";
 
     public bool IsEnabled => store.IsEnabled;
+
+    /// <summary>Returns null if none hold. The roles alone decide about a client with a login, and refuse a wrong one.</summary>
+    public KeyLimits? LimitsOf(Caller caller) =>
+        store.IsEnabled && !string.IsNullOrEmpty(caller.Authorization) ? null : unitKeys?.LimitsOf(caller);
 
     /// <param name="key">The path after /v2/keys, as the client sent it.</param>
     public async ValueTask<bool> MayUseKeyAsync(Caller caller, string key, bool isRecursive, bool isWrite)
@@ -45,14 +49,15 @@ internal sealed class AccessCheck(AuthStore store, Passwords passwords, bool has
             return true;
         }
 
-        // A worker may neither list the users nor make a backup.
-        bool isOpen = caller.Worker is null && (!isWrite || !hasProtectedKeys);
+        // A worker and a deployed program may neither list the users nor make a backup.
+        bool isOpen = caller.Worker is null && (!isWrite || !hasProtectedKeys) && LimitsOf(caller) is not { IsConfined: true };
         return store.IsEnabled ? await HasRoleAsync(caller, role => role.Name == AuthRole.Root) : isOpen;
     }
 
     /// <summary>An import gives only the quota that other clusters have anyway, so each user may announce one.</summary>
     public async ValueTask<bool> MayImportAsync(Caller caller) =>
-        caller.IsLocalRoot || !store.IsEnabled || await AuthenticateAsync(caller) is not null;
+        LimitsOf(caller) is not { IsConfined: true }
+        && (caller.IsLocalRoot || !store.IsEnabled || await AuthenticateAsync(caller) is not null);
 
     /// <summary>A key has one name for the roles, so that neither API opens it to a user whom the other one refuses.</summary>
     private string NameOf(string key) => store.HasV3 ? TreeKeys.NameForRoles(key) : key;

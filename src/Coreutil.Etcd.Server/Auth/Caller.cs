@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Coreutil.Etcd.Server.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Etcd.Server.Auth;
@@ -14,11 +15,15 @@ internal readonly record struct Caller(string? Authorization, string Address, Ca
     /// <summary>Null unless the request comes from a worker.</summary>
     public WorkerCall? Worker { get; init; }
 
+    /// <summary>The client as its own machine has seen it. Null if that is another host, or if nobody has asked.</summary>
+    public LocalCaller? Local { get; init; }
+
     public static Caller Of(HttpContext context) =>
         new(context.Request.Headers.Authorization, AddressOf(context.Connection.RemoteIpAddress), context.RequestAborted)
         {
             IsLocalRoot = context.Features.Get<LocalRoot>() is not null,
             Worker = context.Features.Get<WorkerCall>(),
+            Local = context.Features.Get<WorkerCall>() is { } worker ? worker.Client : context.Features.Get<LocalCaller>(),
         };
 
     internal static string AddressOf(IPAddress? address) => address is { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false }

@@ -28,12 +28,16 @@ internal sealed class ProtectedKeys(ImmutableArray<string> keys, AccessCheck acc
             bool isBelow = path.IsBelow(key);
             if ((isBelow || CanTakeAlong(command, path, key)) && !await access.MayWriteProtectedAsync(caller, path.Text, command.IsRecursive || !isBelow))
             {
-                return new EtcdError(EtcdErrorCode.Unauthorized, Explain(key, caller.Worker is not null), 0) { IsForbidden = true };
+                return Forbid(Explain(key, caller.Worker is not null));
             }
         }
 
-        return null;
+        return Forbid(access.LimitsOf(caller)?.RefuseWrite(command));
     }
+
+    /// <summary>Returns null without a reason.</summary>
+    public static EtcdError? Forbid(string? reason) =>
+        reason is null ? null : new(EtcdErrorCode.Unauthorized, reason, 0) { IsForbidden = true };
 
     public static string Explain(KeyPath key, bool isWorker) => !isWorker
         ? $"{key.Text} is protected (--protected-keys): write as root over the socket of --root-socket, or as a user with the right to it"

@@ -24,6 +24,9 @@ internal sealed record Rights(RangeSet Read, RangeSet Write, RpcError Denial)
     /// <summary>The keys that the client may not change, even if <see cref="Write"/> has them.</summary>
     public ImmutableArray<GuardedKeys> Guarded { get; init; } = [];
 
+    /// <summary>Null for an administrator, and for a client that has logged in.</summary>
+    public KeyLimits? Limits { get; init; }
+
     public bool MayCompact { get; init; }
 
     /// <summary>The client may list users and roles.</summary>
@@ -32,20 +35,31 @@ internal sealed record Rights(RangeSet Read, RangeSet Write, RpcError Denial)
     /// <summary>The client may change members, users and roles, and take a snapshot.</summary>
     public bool MayAdminister { get; init; }
 
-    public bool MayWriteAll => Guarded.IsEmpty && Write.Covers(KeyRange.All);
+    public bool MayWriteAll => Guarded.IsEmpty && Limits is null && Write.Covers(KeyRange.All);
+
+    public static RpcError DenialFor(string reason) => V3Errors.Of(RpcCode.PermissionDenied, $"permission denied: {reason}");
 
     public void Demand(bool isAllowed) => RpcException.ThrowIfRefused(isAllowed ? null : Denial);
 
     public void DemandAdministration() => Demand(MayAdminister);
 
-    public void DemandRead(KeyRange range) => Demand(Read.Covers(range));
+    public void DemandRead(KeyRange range)
+    {
+        Demand(Read.Covers(range));
+        Forbid(Limits?.RefuseRead(range));
+    }
 
-    public void DemandRead(Lease lease) => Demand(Read.CountOf(lease.Keys) == lease.Keys.Count);
+    public void DemandRead(Lease lease)
+    {
+        Demand(Read.CountOf(lease.Keys) == lease.Keys.Count);
+        Forbid(Limits?.RefuseRead(lease));
+    }
 
     public void DemandWrite(KeyRange range)
     {
         Demand(Write.Covers(range));
         RpcException.ThrowIfRefused(Guarded.FirstOrDefault(guarded => guarded.Ranges.Overlaps(range))?.Refusal);
+        Forbid(Limits?.RefuseWrite(range));
     }
 
     /// <summary>Whoever ends, renews or joins a lease decides how long all its keys live.</summary>
@@ -55,6 +69,7 @@ internal sealed record Rights(RangeSet Read, RangeSet Write, RpcError Denial)
         {
             Demand(Write.CountOf(lease.Keys) == lease.Keys.Count);
             RpcException.ThrowIfRefused(Guarded.FirstOrDefault(guarded => guarded.Ranges.CountOf(lease.Keys) > 0)?.Refusal);
+            Forbid(Limits?.RefuseWrite(lease));
         }
     }
 
@@ -71,6 +86,8 @@ internal sealed record Rights(RangeSet Read, RangeSet Write, RpcError Denial)
             Demand(operation, leases);
         }
     }
+
+    private static void Forbid(string? reason) => RpcException.ThrowIfRefused(reason is null ? null : DenialFor(reason));
 
     private void Demand(RequestOp operation, LeaseTable leases)
     {

@@ -14,7 +14,8 @@ namespace Coreutil.Etcd.Server.Auth;
 internal readonly record struct V3Credentials(string? Token, X509Certificate2? Certificate, bool IsAdmitted);
 
 /// <summary>Finds the rights of a client of the v3 API, from the users, roles and protected keys that also hold for v2.</summary>
-internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableArray<string> protectedKeys, TokenLifetime? lifetime)
+internal sealed class V3Access(
+    ReplicatedStore store, AuthStore auth, ImmutableArray<string> protectedKeys, TokenLifetime? lifetime, UnitKeys? unitKeys)
 {
     private const int MostKnownTokens = 1000;
 
@@ -52,6 +53,7 @@ internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableA
         }
 
         var guest = known.Guest ??= known.IsEnabled ? OfGuest() : OfAnybody();
+        guest = unitKeys?.LimitsOf(caller) is { } limits ? Within(limits, guest) : guest;
         return caller.Worker is not { } worker ? guest : guest with
         {
             Guarded = guest.Guarded.Insert(0, Guard(worker.Guarded, isWorker: true)),
@@ -67,10 +69,15 @@ internal sealed class V3Access(ReplicatedStore store, AuthStore auth, ImmutableA
     public Rights RightsOf(AuthUser known) =>
         auth.User(known.Name) is { } user ? Of(user) : throw new RpcException(V3Errors.PermissionDenied);
 
+    /// <summary>A guest has no right to administer once authentication is on.</summary>
+    private static Rights Within(KeyLimits limits, Rights guest) => guest.MayInspect && limits.RefuseAdministration() is { } reason
+        ? guest with { Limits = limits, MayCompact = false, MayInspect = false, MayAdminister = false, Denial = Rights.DenialFor(reason) }
+        : guest with { Limits = limits };
+
     private static GuardedKeys Guard(KeyPath path, bool isWorker)
     {
         var files = Enumerable.Range(1, path.Length).Select(depth => KeyRange.Only(TreeKeys.KeyOf(path.Prefix(depth))));
-        var refusal = V3Errors.Of(RpcCode.PermissionDenied, $"permission denied: {ProtectedKeys.Explain(path, isWorker)}");
+        var refusal = Rights.DenialFor(ProtectedKeys.Explain(path, isWorker));
         return new(new([.. TreeKeys.Below(path.Text), .. files]), refusal);
     }
 

@@ -14,8 +14,19 @@ internal sealed class WorkerCall(string worker, bool isRoot, IPeerRules rules)
 
     public KeyPath Guarded { get; } = KeyPath.Parse(rules.GuardedKey);
 
-    public static void Mark(HttpContext context, string worker, IPeerRules rules) =>
-        context.Features.Set(new WorkerCall(worker, isRoot: !context.Request.Headers.ContainsKey(GuestHeader), rules));
+    public string Id => worker;
+
+    public bool IsRoot => isRoot;
+
+    /// <summary>The client of the proxy. Null if it uses root's socket, or is on another host.</summary>
+    public LocalCaller? Client { get; private init; }
+
+    public static void Mark(HttpContext context, string worker, IPeerRules rules)
+    {
+        var headers = context.Request.Headers;
+        var client = (string?)headers[LocalCaller.Header] is { } described ? LocalCaller.Parse(described) : null;
+        context.Features.Set(new WorkerCall(worker, isRoot: !headers.ContainsKey(GuestHeader), rules) { Client = client });
+    }
 
     /// <summary>True if the worker needs no user of etcd for this key. <see cref="MayWrite"/> still decides about a change.</summary>
     public bool IsEntitledTo(string key) => isRoot && KeyPath.Parse(key).IsBelow(Guarded);

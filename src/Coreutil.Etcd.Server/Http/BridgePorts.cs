@@ -2,6 +2,7 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Coreutil.Core.Tasks;
+using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V2;
@@ -19,6 +20,7 @@ internal sealed partial class BridgePorts(EtcdConfig config, ConnectionLimit lim
     private readonly CancellationTokenSource _stopping = new();
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(1);
     private readonly Dictionary<Bridge, Listeners> _open = [];
+    private readonly CallerLookup? _callers = CallerLookup.For(config);
     private HashSet<string> _reported = [];
     private Task _following = Task.CompletedTask;
 
@@ -129,7 +131,12 @@ internal sealed partial class BridgePorts(EtcdConfig config, ConnectionLimit lim
         // A plain port would be a way around the certificates that the other client ports demand.
         bool hasTls = config.ListenClientUrls.Any(url => url.Scheme == Uri.UriSchemeHttps);
         var address = new Uri($"{(hasTls ? Uri.UriSchemeHttps : Uri.UriSchemeHttp)}://{bridge.EndPoint}");
-        _open[bridge] = new(logger, time, limit, PortKind.Client) { BindSocket = _ => Bind(bridge) };
+        _open[bridge] = new(logger, time, limit, PortKind.Client)
+        {
+            BindSocket = _ => Bind(bridge),
+            Callers = _callers,
+            ServesContainers = true,
+        };
         try
         {
             await _open[bridge].ListenAsync([address], [], config.ClientTls, $"containers of {bridge.Name}", handler, _stopping.Token);

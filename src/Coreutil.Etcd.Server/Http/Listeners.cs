@@ -41,6 +41,12 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     /// <summary>A peer port takes HTTP/2 after TLS has agreed on it, for the gRPC of workers.</summary>
     public bool ServesWorkers { get; init; }
 
+    /// <summary>Null: nobody asks who the clients are.</summary>
+    public CallerLookup? Callers { get; init; }
+
+    /// <summary>The ports are those of a <see cref="Bridge"/>.</summary>
+    public bool ServesContainers { get; init; }
+
     /// <summary>Listens on every URL. Sockets from the service manager replace the network URLs.</summary>
     public async Task ListenAsync(
         ImmutableArray<Uri> urls, ImmutableArray<int> inherited, TlsSettings tls, string purpose, RequestDelegate handler, CancellationToken cancel)
@@ -225,6 +231,11 @@ internal sealed partial class Listeners(ILogger logger, TimeProvider time, Conne
     private void Secure(ListenOptions listen, TlsFiles? tls)
     {
         listen.Use(LocalRoot.Recognize);
+        if (Callers is { } callers)
+        {
+            listen.Use(next => callers.Recognize(next, ServesContainers));
+        }
+
         bool servesGrpc = kind == PortKind.Client || (ServesWorkers && tls is not null);
         listen.Protocols = servesGrpc ? HttpProtocols.Http1AndHttp2 : HttpProtocols.Http1;
         if (tls is not null)

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Coreutil.Core.Files;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Auth;
 using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Settings;
@@ -36,7 +37,7 @@ public sealed partial class EtcdProxy : IAsyncDisposable
     {
         (_config, _peerUrls, _log, _time) = (config, peerUrls, logger, time);
         var limit = ConnectionLimit.OfProcess(logger, descriptorsEach: 2);
-        _listeners = new Listeners(logger, time, limit, PortKind.Client);
+        _listeners = new Listeners(logger, time, limit, PortKind.Client) { Callers = CallerLookup.For(config) };
         _bridges = new BridgePorts(config, limit, logger, time);
         _endpoints = new ProxyEndpoints(config.Proxy.FailureWait, time, new Random());
         _http = new HttpMessageInvoker(PeerHttp.CreateHandler(config.PeerTls, config.Proxy.DialTimeout));

@@ -54,9 +54,17 @@ internal sealed class Forwarding(EtcdConfig config)
             }
         }
 
-        if (!Caller.Of(context).IsLocalRoot)
+        var caller = Caller.Of(context);
+        if (!caller.IsLocalRoot)
         {
             request.Headers.TryAddWithoutValidation(WorkerCall.GuestHeader, "true");
+        }
+
+        // The member believes this header, so it must not come from the client.
+        request.Headers.Remove(LocalCaller.Header);
+        if (caller.Local is { } local)
+        {
+            request.Headers.TryAddWithoutValidation(LocalCaller.Header, local.ToHeader());
         }
 
         request.Headers.TryAddWithoutValidation("Host", context.Request.Host.Value);

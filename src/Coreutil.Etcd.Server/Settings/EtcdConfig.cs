@@ -137,6 +137,12 @@ public sealed record EtcdConfig
     /// <summary>Null: every client that the peer port admits is a member.</summary>
     public IPeerRules? PeerRules { get; init; }
 
+    /// <summary>Null: no key belongs to a unit.</summary>
+    public IUnitKeyRules? UnitKeyRules { get; init; }
+
+    /// <summary>The path of fleetd's socket, whose group are administrators. Null: nobody asks who a client on this machine is.</summary>
+    public string? FleetSocket { get; init; }
+
     /// <summary>Runs only a discovery service. The client port answers nothing else, and there are no peers.</summary>
     public bool IsDiscoveryService { get; init; }
 

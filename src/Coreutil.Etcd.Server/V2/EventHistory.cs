@@ -119,7 +119,8 @@ internal sealed class EventHistory(EventWindow window, ulong startsAfter)
 
     /// <summary>The indexes of the events since an index that concern <paramref name="key"/>, but at most <paramref name="limit"/>.</summary>
     /// <param name="lastChange">The key and the keys below it have no later event. A watch of a quiet key then need not search the history.</param>
-    public ImmutableArray<ulong> Since(ulong index, string key, bool isRecursive, int limit, ulong lastChange = ulong.MaxValue)
+    public ImmutableArray<ulong> Since(
+        ulong index, string key, bool isRecursive, int limit, ulong lastChange = ulong.MaxValue, bool skipsHidden = false)
     {
         if (index > lastChange && index > _lastRemovedDirectory)
         {
@@ -141,7 +142,8 @@ internal sealed class EventHistory(EventWindow window, ulong startsAfter)
                 break;
             }
 
-            if (At(i) is { Key.Length: > 0 } candidate && Concerns(candidate, key, isRecursive))
+            if (At(i) is { Key.Length: > 0 } candidate && Concerns(candidate, key, isRecursive)
+                && !(skipsHidden && KeyPath.IsHiddenBelow(key, candidate.Key)))
             {
                 found.Add(Oldest + (ulong)i);
             }

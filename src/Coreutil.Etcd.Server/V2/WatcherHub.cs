@@ -73,7 +73,8 @@ internal sealed class WatcherHub
     /// Watches a key from an index on. 0 means from now on. The refusal is 401 if the history no longer contains the index.
     /// </summary>
     /// <param name="batch">The maximum number of past events for a watch that is no stream.</param>
-    public (Watcher? Watcher, EtcdError? Refusal) Register(string key, bool isRecursive, bool isStream, ulong sinceIndex, Func<StoreView> current, int batch = 1)
+    public (Watcher? Watcher, EtcdError? Refusal) Register(
+        string key, bool isRecursive, bool isStream, ulong sinceIndex, Func<StoreView> current, int batch = 1, bool skipsHidden = false)
     {
         lock (_lock)
         {
@@ -84,7 +85,8 @@ internal sealed class WatcherHub
                     EtcdErrorCode.EventIndexCleared, $"the requested history has been cleared [{_history.Oldest}/{sinceIndex}]", view.Index));
             }
 
-            ImmutableArray<ulong> backlog = sinceIndex == 0 ? [] : _history.Since(sinceIndex, key, isRecursive, isStream ? int.MaxValue : batch, view.LastChangeOf(KeyPath.Parse(key)));
+            ImmutableArray<ulong> backlog = sinceIndex == 0 ? [] : _history.Since(
+                sinceIndex, key, isRecursive, isStream ? int.MaxValue : batch, view.LastChangeOf(KeyPath.Parse(key)), skipsHidden);
             var watcher = new Watcher(this, key, isRecursive, sinceIndex, view.Index, backlog);
             Add(watcher);
             return (watcher, null);

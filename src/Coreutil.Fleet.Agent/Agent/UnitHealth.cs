@@ -310,7 +310,8 @@ public sealed class UnitHealth(
         }
     }
 
-    private string? KeyOf(LocalUnit unit) => unit.Service.Key is { } key && unit.IsGlobal ? $"{key}/{machineId}" : unit.Service.Key;
+    private string? KeyOf(LocalUnit unit) =>
+        unit.Service.Key is { } key && unit.IsGlobal ? ServiceSettings.KeyOfGlobal(key, machineId) : unit.Service.Key;
 
     /// <summary>The stops that concern one unit. A sidekick has two when it is stopped together with its main unit.</summary>
     /// <param name="Hash">The file of the unit.</param>

@@ -110,6 +110,9 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
         return settings.IsWithdrawn ? settings with { Delay = section.One(XFleetTable.AnnounceDelaySec) ?? _usualDelay } : settings;
     }
 
+    /// <summary>Returns the key that a machine writes for the <c>Announce=</c> of a global unit.</summary>
+    public static string KeyOfGlobal(string key, string machineId) => $"{key}/{machineId}";
+
     internal static SettingError? FindMisuse(XFleetSection section)
     {
         if (section.Has(XFleetTable.CheckPrimary) && WhyNoPrimary(section) is { } reason)

@@ -27,6 +27,9 @@ public static class SurgeMark
     /// <summary>Returns the unit for which this one stands in, or null.</summary>
     public static string? ReadOriginal(string unit, UnitFile file) => Read(unit, file) is null ? null : file.Value(Section, "For");
 
+    /// <summary>Returns the hash of the file from which that of an extra instance was made, or null for any other unit.</summary>
+    public static string? ReadSource(string unit, UnitFile file) => Read(unit, file) is null ? null : file.Value(Section, "Source");
+
     /// <summary>Returns the number of the deployment that owns the unit, or null.</summary>
     public static int? Read(string unit, UnitFile file) =>
         file.Value(Section, "Unit") == unit && int.TryParse(file.Value(Section, "Deployment"), CultureInfo.InvariantCulture, out int number)
@@ -35,7 +38,7 @@ public static class SurgeMark
 
     /// <summary>Returns the hash of the file from which that of an extra instance was made. Any other unit has its own.</summary>
     public static string? SourceOf(Job job) =>
-        job.IsExtra ? new UnitFile(UnitText.Read(job.Unit.Text)).Value(Section, "Source") : job.Unit.Hash;
+        job.IsExtra ? ReadSource(job.Name, new(UnitText.Read(job.Unit.Text))) : job.Unit.Hash;
 
     private static string Marked(string text, string unit, int deployment, string source) =>
         string.Create(CultureInfo.InvariantCulture, $"{text}\n[{Section}]\nUnit={unit}\nDeployment={deployment}\nSource={source}\n");

@@ -109,5 +109,7 @@ internal static class XFleetSyntax
         return isPath && IsShortAscii(text) && !text.Contains('%', StringComparison.Ordinal) ? text : null;
     }
 
+    public static string? KeyPrefix(string text) => text == "/" ? text : Key(text.TrimEnd('/'));
+
     private static bool IsShortAscii(string text) => text.Length <= LongestAddress && !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 }

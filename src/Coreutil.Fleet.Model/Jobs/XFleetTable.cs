@@ -141,6 +141,15 @@ public static class XFleetTable
         Needs = Announce,
     });
 
+    /// <summary>etcd reads it from the registry, so it changes nothing in the loaded unit.</summary>
+    public static XFleetSetting<string> Keys { get; } = Add<string>(new("Keys", KeyPrefix)
+    {
+        Expected = "a key such as /locks/app",
+        Count = XFleetCount.All,
+        Split = UnquotedWords,
+        SuitsAnyCommand = true,
+    });
+
     public static XFleetSetting<string> Credential { get; } = Add<string>(new("Credential", SecretName)
     {
         Expected = SecretVersion.FormOfName,

@@ -51,6 +51,9 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists since the first unit that only a fleetd of coreutil can place.</summary>
     public string NewerUnits => $"{Root}/x-registry/newer-units";
 
+    /// <summary>The files from before 0.8.0, whose deployed units use keys without <c>Keys=</c>.</summary>
+    public string UnconfinedFiles => $"{Root}/x-registry/unconfined-files";
+
     public string Units => $"{Root}/unit";
 
     /// <summary>Exists for some seconds after <c>coreutil setup</c> has tried its rights in an external etcd.</summary>
@@ -185,7 +188,9 @@ public sealed class RegistryKeys(string prefix)
 
     public string Restart(string name) => $"{Root}/x-restarts/{name}";
 
-    public string Deployment(int number) => $"{Root}/x-deployments/{number}";
+    public string Deployments => $"{Root}/x-deployments";
+
+    public string Deployment(int number) => $"{Deployments}/{number}";
 
     public string DeployPlan(int number) => $"{Deployment(number)}/plan";
 
@@ -201,7 +206,9 @@ public sealed class RegistryKeys(string prefix)
 
     public string Unit(string hash) => $"{Units}/{hash}";
 
-    public string Job(string name) => $"{Root}/job/{name}";
+    public string AllJobs => $"{Root}/job";
+
+    public string Job(string name) => $"{AllJobs}/{name}";
 
     public string JobObject(string name) => $"{Root}/job/{name}/object";
 

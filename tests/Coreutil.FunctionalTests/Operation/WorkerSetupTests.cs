@@ -35,6 +35,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
 
         output.WriteLine($"the daemons of an idle worker, in kB of PSS:\n{await leaving.ShellAsync(DaemonMemory)}");
         await CheckServicesAsync(first, worker);
+        await CheckKeysAsync(first, worker);
         await CheckClosedPortsAsync(first, worker);
 
         await dying.ShellAsync("ip link set host0 down");
@@ -95,6 +96,25 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         await worker.ShellAsync("grep -x COREOS_PRIVATE_IPV4=10.0.0.4 /etc/environment && systemctl is-active confd");
         await member.UntilAsync("""curl -s 10.0.0.4:9101/metrics | grep -F 'fleet_unit_state{unit="web.service",state="running"} 1'""");
         await member.ShellAsync("fleetctl restart web");
+    }
+
+    /// <summary>etcd must find the unit from inside its own sandbox, on a member and on a worker.</summary>
+    private static async Task CheckKeysAsync(NspawnHost member, NspawnHost worker)
+    {
+        await member.ShellAsync("""
+            set -e
+            printf '[Service]\nDynamicUser=yes\nExecStartPre=etcdctl set /own/%%H 1\nExecStartPre=-etcdctl set /a 2\n' >/tmp/keys.service
+            printf 'ExecStart=/bin/sleep 1000\n[X-Fleet]\nGlobal=true\nKeys=/own\n' >>/tmp/keys.service
+            fleetctl deploy /tmp/keys.service
+            runuser -u bob -- etcdctl set /bob 1
+            """);
+        foreach (var host in (NspawnHost[])[member, worker])
+        {
+            await host.UntilAsync("journalctl -u keys | grep -F '(the deployed unit keys.service writes' | grep -F 'add Keys=/a to'");
+        }
+
+        await worker.UntilAsync("runuser -u nobody -- etcdctl set /services/web 1 2>&1 | grep 'is the Announce= key of web.service'");
+        await member.ShellAsync("fleetctl destroy keys");
     }
 
     private static async Task CheckClosedPortsAsync(NspawnHost member, NspawnHost worker)

@@ -120,7 +120,7 @@ internal sealed class AppDesign(string name, SeededRandom random, IUserCluster c
     private string ChooseWebSettings() => random.Of(
         "Memory=16M\nCheckTimeoutSec=10s\nCheckIntervalSec=2s",
         "CheckRestartSec=1h\nMoveAfterRestarts=1000",
-        $"Announce=/services/{name}/%n\nAnnouncePort=80\nAnnounceFormat=url",
+        $"Announce=/services/{name}/%n\nAnnouncePort=80\nAnnounceFormat=url\nKeys=/locks/{name}",
         "Conflicts=%p@*");
 
     private string ChooseSecretSetting()

@@ -20,7 +20,8 @@ internal static class Administration
             return true;
         }
 
-        string reason = Caller.Of(context).Worker is null ? NeedsRoot : NeedsMember;
+        var caller = Caller.Of(context);
+        string reason = access.LimitsOf(caller)?.RefuseAdministration() ?? (caller.Worker is null ? NeedsRoot : NeedsMember);
         await (access.IsEnabled ? Reply.UnauthorizedAsync(context) : Reply.MessageAsync(context, StatusCodes.Status403Forbidden, reason));
         return false;
     }

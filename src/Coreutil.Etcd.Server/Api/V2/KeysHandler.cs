@@ -188,7 +188,8 @@ internal sealed class KeysHandler(
         return await member.Store.ProposeAsync(command, cancel);
     }
 
-    private bool HasAccessRules(HttpContext context) => access.IsEnabled || !protectedKeys.IsEmpty || IsOfWorker(context);
+    private bool HasAccessRules(HttpContext context) =>
+        access.IsEnabled || !protectedKeys.IsEmpty || config.UnitKeyRules is not null || IsOfWorker(context);
 
     private bool IsOfWorker(HttpContext context) => config.PeerRules is not null && context.Features.Get<WorkerCall>() is not null;
 
@@ -201,7 +202,16 @@ internal sealed class KeysHandler(
             return new EtcdError(EtcdErrorCode.Unauthorized, "Insufficient credentials", 0);
         }
 
-        return request is KeysRequest.Write write ? await protectedKeys.RefuseAsync(Caller.Of(context), write.Command) : null;
+        var caller = Caller.Of(context);
+        return ProtectedKeys.Forbid(RefuseRead(caller, key, request))
+            ?? (request is KeysRequest.Write write ? await protectedKeys.RefuseAsync(caller, write.Command) : null);
+    }
+
+    private string? RefuseRead(Caller caller, string key, KeysRequest request)
+    {
+        string? read = request is KeysRequest.Write write ? write.UnlessExists : key;
+        bool isRecursive = request is KeysRequest.Read { IsRecursive: true } or KeysRequest.Watch { IsRecursive: true };
+        return read is null ? null : access.LimitsOf(caller)?.RefuseRead(KeyPath.Parse(read), isRecursive);
     }
 
     private ValueTask<bool> MayPassAsync(HttpContext context, string key, KeysRequest request) => access.MayUseKeyAsync(
@@ -216,8 +226,9 @@ internal sealed class KeysHandler(
         request is not KeysRequest.Write { UnlessExists: { } marker }
         || await access.MayUseKeyAsync(Caller.Of(context), KeyPath.Parse(marker).Text, isRecursive: false, isWrite: false);
 
-    private Task WatchAsync(HttpContext context, KeysRequest.Watch watch) =>
-        watches.RunAsync(context, watch, () => access.IsEnabled ? MayPassAsync(context, watch.Key, watch) : new(true));
+    private Task WatchAsync(HttpContext context, KeysRequest.Watch watch) => watches.RunAsync(
+        context, watch, () => access.IsEnabled ? MayPassAsync(context, watch.Key, watch) : new(true),
+        skipsHidden: config.UnitKeyRules is not null && access.LimitsOf(Caller.Of(context)) is { IsConfined: true });
 
     private async Task ReadAsync(HttpContext context, KeysRequest.Read read)
     {

@@ -26,7 +26,8 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
     private const int BatchEvents = 1000;
     private const int BatchBytes = 256 << 10;
 
-    public async Task RunAsync(HttpContext context, KeysRequest.Watch watch, Func<ValueTask<bool>> mayWatch)
+    /// <param name="skipsHidden">Past events leave hidden keys out, as new ones do.</param>
+    public async Task RunAsync(HttpContext context, KeysRequest.Watch watch, Func<ValueTask<bool>> mayWatch, bool skipsHidden = false)
     {
         string key = watch.Key.Length > 1 ? watch.Key.TrimEnd('/') : watch.Key;
         if (watchers.Count >= maximumWatches)
@@ -43,7 +44,8 @@ internal sealed class WatchHandler(int maximumWatches, ReplicatedStore store, Wa
         }
 
         metrics.CountWatch();
-        var (registered, refusal) = watchers.Register(key, watch.IsRecursive, watch.IsStream, watch.SinceIndex, () => store.View, watch.IsBatch ? BatchEvents : 1);
+        var (registered, refusal) = watchers.Register(
+            key, watch.IsRecursive, watch.IsStream, watch.SinceIndex, () => store.View, watch.IsBatch ? BatchEvents : 1, skipsHidden);
         if (registered is null)
         {
             await Reply.ErrorAsync(context, refusal!);

@@ -5,7 +5,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Admission.Guests;
 
-/// <summary>Finds the hosts, services and secrets that units of previews have in common with permanent units.</summary>
+/// <summary>Finds the hosts, services, keys and secrets that units of previews have in common with permanent units.</summary>
 internal static class SharedThings
 {
     public static IEnumerable<Sharing> Find(Job[] guests, Job[] owners)
@@ -18,7 +18,7 @@ internal static class SharedThings
         return
         [
             .. FindHosts(guests, owners), .. FindServices(guests, owners), .. FindAnnouncements(guests, owners),
-            .. FindSecrets(guests, owners), .. SharedDirectories.Find(guests, owners),
+            .. FindKeys(guests, owners), .. FindSecrets(guests, owners), .. SharedDirectories.Find(guests, owners),
         ];
     }
 
@@ -77,8 +77,25 @@ internal static class SharedThings
             where directory is not null
             from owner in byDirectory[directory].Take(1)
             select new Sharing(guest, owner, "service", directory, "whoever reads these keys of Announce= may send it visitors");
+    }
 
-        static string? DirectoryOf(Job job) => Path.GetDirectoryName(job.Requirements.Service.Key);
+    private static string? DirectoryOf(Job job) => Path.GetDirectoryName(job.Requirements.Service.Key);
+
+    /// <summary>A key beside those of <c>Announce=</c> would count as an instance too.</summary>
+    private static IEnumerable<Sharing> FindKeys(Job[] guests, Job[] owners)
+    {
+        return
+            from guest in guests
+            from key in KeysOf(guest)
+            from owner in owners.Where(one => Uses(one, key)).Take(1)
+            select new Sharing(guest, owner, "key", key, "its code can change what that one keeps in etcd");
+
+        static bool Uses(Job job, string key) => KeysOf(job).Any(own => IsWithin(own, key) || IsWithin(key, own))
+            || (DirectoryOf(job) is { } directory && IsWithin(directory, key));
+
+        static bool IsWithin(string key, string prefix) => prefix == "/" || $"{key}/".StartsWith($"{prefix}/", StringComparison.Ordinal);
+
+        static IEnumerable<string> KeysOf(Job job) => new XFleetSection(job.Name, new(UnitText.Read(job.Unit.Text))).All(XFleetTable.Keys);
     }
 
     private static IEnumerable<Sharing> FindSecrets(Job[] guests, Job[] owners)

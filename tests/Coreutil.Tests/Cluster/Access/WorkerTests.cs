@@ -9,7 +9,9 @@ using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Applets.Fleetd;
+using Coreutil.Tests.Cluster.Callers;
 using Coreutil.Tests.Fleet.Fetching;
+using Coreutil.Units.Files;
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Access;
@@ -197,6 +199,45 @@ public sealed class WorkerTests : IAsyncDisposable
         var second = await InviteAsync(member, isWorker: true);
         await Assert.ThrowsAsync<JoinException>(
             () => AskToJoinAsync(place, place.AsHost("w", MachineKey.Make()), second, "x", earlier: MachineKey.Make()));
+    }
+
+    [Fact]
+    public async Task Only_the_fleetd_of_its_machine_writes_an_announced_key()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var asRoot = StoreOf(worker);
+        using var port = new EtcdHttpClient(new() { Endpoints = [worker.ClientListeners[0]], EndpointTimeout = Eventually.Timeout });
+        foreach (var (unit, node) in ((string, NodeRequest)[])[("own", worker), ("other", member)])
+        {
+            UnitOption[] announced = [new("X-Fleet", "Announce", $"/{unit}"), new("X-Fleet", "AnnouncePort", "80")];
+            await StartUnitAsync(member, $"{unit}.service", [new("X-Fleet", "MachineID", IdOf(node)), .. announced]);
+            await UntilAsync(async () => await asRoot.Keys.FindAsync($"/{unit}", Cancel) is not null);
+        }
+
+        await RefuseAsync(new KeysApi(port).SetAsync("/own", "1", new(), Cancel));
+        await RefuseAsync(asRoot.Keys.SetAsync("/other", "1", new(), Cancel));
+        await RefuseAsync(asRoot.Keys.DeleteAsync("/other", new(), Cancel));
+    }
+
+    [Fact]
+    public async Task A_member_confines_the_deployed_program_that_the_proxy_of_a_worker_names()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var store = StoreOf(member);
+        await StartUnitAsync(member, "web.service", new UnitOption("X-Fleet", "MachineID", IdOf(worker)));
+        await store.Keys.SetAsync(store.Paths.Deployed("web.service"), "true", new(), Cancel);
+        var write = new RouteRow("etcd", "PUT", "/v2/keys/a?value=1");
+        (string, string)[] headers = [("X-Etcd-Guest", "true"), ("X-Etcd-Caller", "Unit/0/web.service")];
+        string machineKey = new ClusterDirectory(worker.DataDirectory).Tls.KeyFile;
+        var proxy = new Caller("", new(member.Member.PeerUrl), machineKey) { Headers = headers };
+
+        Assert.Contains("add Keys=/a to", (await proxy.AskAsync(write)).Answer, StringComparison.Ordinal);
+
+        // The proxy asks the kernel, and drops what its client says of itself.
+        Assert.True((await new Caller("", worker.ClientListeners[0]) { Headers = headers }.AskAsync(write)).IsAdmitted);
+        Assert.Matches("^20", (await new Caller("", worker.Member.RootSocket) { Headers = headers }.AskAsync(write)).Answer);
     }
 
     private static async Task RefuseAsync(Task write) =>

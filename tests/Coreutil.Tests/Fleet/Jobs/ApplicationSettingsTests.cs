@@ -32,6 +32,7 @@ public sealed class ApplicationSettingsTests
     [InlineData("a.service", "Port=auto\nCheck=/é", "is not a URL")]
     [InlineData("a.service", "Announce=services/a", "is not a key")]
     [InlineData("a.service", "Announce=/services/%H", "is not a key")]
+    [InlineData("a.service", "Keys=/ locks", "Keys=locks is not a key")]
     [InlineData("a.service", "AnnounceFormat=xml", "is not json or url")]
     [InlineData("a.service", "DeployTimeoutSec=61min", "is not a time from 1s to 1h")]
     [InlineData("a.service", "BackupPause=never", "is not a time from 1s to 1h, or no")]
