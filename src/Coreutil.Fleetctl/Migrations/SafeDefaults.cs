@@ -24,7 +24,7 @@ public static class SafeDefaults
         }
 
         yield return "- a deployed unit keeps its access to etcd until its file changes, and then writes only below its Keys=";
-        yield return "- only root, the group of --group and logins of etcd read fleet's keys";
+        yield return "- such a changed unit cannot read fleet's keys, and no program without root or a login can change an Announce= key";
         yield return "- the socket serves no dashboard: run 'fleetctl dashboard' in place of ssh -L";
         yield return "- journals show *** for a unit's secrets, and a worker reads only those of its own units";
         yield return "- present workers and tokens keep their rights, and a new token gives secrets only with --app";
