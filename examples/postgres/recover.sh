@@ -21,7 +21,7 @@ moment='^[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)
 files=("$recipe")
 [[ " $*" != *' --expire'* ]] || files=(--set IS_PREVIEW=yes "$recipe/db@.service" "$recipe/login.service")
 
-set -- --strict --app "$to" --set-file "$recipe/postgres.values" "$@" --set "RECOVER_FROM=$from" --set "RECOVER_TIME=$time" \
+set -- --app "$to" --set-file "$recipe/postgres.values" "$@" --set "RECOVER_FROM=$from" --set "RECOVER_TIME=$time" \
   --set "RECOVER_ID=recovered-$(date -u +%Y%m%d-%H%M%S)-$RANDOM" "${files[@]}"
 
 "$recipe/prepare.sh" --renew "$to" >&2

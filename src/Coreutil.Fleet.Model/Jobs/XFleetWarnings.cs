@@ -4,6 +4,9 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs;
 
+/// <param name="IsHarmless">The unit does what its author expects, or nobody can tell what the line should do.</param>
+public sealed record XFleetWarning(int Line, string What, bool IsHarmless = false);
+
 /// <summary>
 /// Names the rules of [X-Fleet] that have no effect, or cannot mean what they seem to. They stay as they are, because the hash and the
 /// machine of a stored unit must not change.
@@ -14,7 +17,7 @@ public static class XFleetWarnings
 
     /// <param name="unit">The unit's name.</param>
     /// <param name="text">The file as its author has saved it.</param>
-    public static IEnumerable<(int Line, string What, bool IsRefusal)> Find(string unit, string text)
+    public static IEnumerable<XFleetWarning> Find(string unit, string text)
     {
         var options = ReadOptions(TypedUnitFile.Tidy(text));
         Rule[] rules = [.. options.Where(rule => rule.Option.Section == Section && rule.Setting is not null)];
@@ -27,46 +30,50 @@ public static class XFleetWarnings
         {
             if ((FindInName(rule.Option) ?? CredentialWarnings.Find(rule.Option, requirements.Application)) is { } misused)
             {
-                yield return (rule.Line, misused, false);
+                yield return new(rule.Line, misused);
+            }
+            else if (rule is { Option: { Section: Section, Name: var name }, Setting: null })
+            {
+                yield return new(rule.Line, $"unknown setting {name}= in [{Section}]", IsHarmless: !KnownSettings.Resembles(name));
             }
         }
 
         foreach (var rule in rules)
         {
             var setting = rule.Setting!;
-            string? warning = new XFleetValueWarnings(instance, rule.Option, setting).Find()
+            string? harm = new XFleetValueWarnings(instance, rule.Option, setting).Find()
                 ?? FindSwallowed(rule.Option).Select(lost => $"{lost.Name}= has no effect: remove the backslash before it").FirstOrDefault()
-?? WhyOverridden(rule, counting[setting.Name])
-                ?? WhyUnused(setting, requirements, byKind);
-            if (warning is not null)
+                ?? WhyOverridden(rule, counting[setting.Name])
+                ?? WhyIncomplete(setting, byKind);
+            if ((harm ?? WhyUseless(setting, requirements)) is { } warning)
             {
                 string value = rule.Option.Value.Replace("\\\n", " ", StringComparison.Ordinal);
-                yield return (rule.Line, $"{rule.Option.Name}={value}: {warning}", false);
+                yield return new(rule.Line, $"{rule.Option.Name}={value}: {warning}", IsHarmless: harm is null);
             }
         }
 
         if (!unit.Contains('@', StringComparison.Ordinal) && byKind[XFleetTable.Instances.Name].LastOrDefault() is { } instances)
         {
-            yield return (instances.Line, "Instances= has no effect on a unit that is no template: add an @ to the file's name", false);
+            yield return new(instances.Line, "Instances= has no effect on a unit that is no template: add an @ to the file's name");
         }
 
         // submit stores any value, and a placeholder may still become a number.
         if (InstanceCount.Read(file) is { } count && InstanceCount.Parse(count) is null && !count.AsSpan().ContainsAny('@', '$', '{'))
         {
             int line = byKind[XFleetTable.Instances.Name].Last().Line;
-            yield return (line, $"{InstanceCount.DescribeInvalid(count)}: deploy refuses the unit", true);
+            yield return new(line, $"{InstanceCount.DescribeInvalid(count)}: deploy refuses the unit");
         }
 
         ContainerProblem[] problems = requirements.Application.Container is null ? [] : [.. FindInContainer(unit, file)];
         foreach (var problem in problems)
         {
-            yield return (options[problem.Option].Line, problem.What, problem.IsRefusal);
+            yield return new(options[problem.Option].Line, problem.What);
         }
 
-        if (requirements.FindError() is { Setting: { } name, Message: var refusal })
+        if (requirements.FindError() is { Setting: { } faulty, Message: var refusal })
         {
-            var refused = byKind[name].LastOrDefault(options[0]);
-            yield return (refused.Line, $"{refusal}: fleet refuses the unit", true);
+            var refused = byKind[faulty].LastOrDefault(options[0]);
+            yield return new(refused.Line, $"{refusal}: fleet refuses the unit");
         }
     }
 
@@ -92,7 +99,7 @@ public static class XFleetWarnings
         bool isKnown = XFleetTable.Find(option.Name) is not null;
         if (option.Section == Section)
         {
-            return isKnown ? null : DescribeUnknown(option);
+            return isKnown ? null : FindMeant(option);
         }
 
         if (option.Section == ContainerSection.Stored)
@@ -106,6 +113,13 @@ public static class XFleetWarnings
             return $"unknown section [{option.Section}], did you mean [{Section}]?";
         }
 
+        // A name that systemd can correct gets systemd's message.
+        bool isStray = !isKnown && KnownSettings.Problem(option) is not null && !KnownSettings.Resembles(option.Name);
+        if (isStray && Spelling.Nearest(option.Name, XFleetTable.Names) is { } meant)
+        {
+            return $"unknown setting {option.Name}=, did you mean {meant}= in [{Section}]?";
+        }
+
         // The section of another program may have its own Check=. [Unit] has its own Conflicts=, which knows no patterns.
         bool isOnlyFleets = WithoutOldPrefix(option.Name).StartsWith("Machine", StringComparison.Ordinal)
             || option.Section.Contains("Fleet", StringComparison.OrdinalIgnoreCase);
@@ -114,7 +128,7 @@ public static class XFleetWarnings
         return isKnown && isMisplaced ? $"{option.Name}= belongs into [{Section}], not into [{option.Section}]" : null;
     }
 
-    private static string DescribeUnknown(UnitOption option)
+    private static string? FindMeant(UnitOption option)
     {
         string bare = WithoutOldPrefix(option.Name);
         string? meant = ((string[])[bare == "Replicas" ? "Instances" : option.Name, bare, $"Machine{bare}"])
@@ -124,9 +138,7 @@ public static class XFleetWarnings
             return $"unknown setting {option.Name}=, did you mean {meant}=?";
         }
 
-        return KnownSettings.HomeOf(option.Name) is { } home
-            ? $"{option.Name}= belongs into [{home}], not into [{Section}]"
-            : $"unknown setting {option.Name}= in [{Section}]";
+        return KnownSettings.HomeOf(option.Name) is { } home ? $"{option.Name}= belongs into [{home}], not into [{Section}]" : null;
     }
 
     private static string WithoutOldPrefix(string name) =>
@@ -144,15 +156,13 @@ public static class XFleetWarnings
         ? $"this has no effect, because only line {counting.Line} counts: remove one of them"
         : null;
 
-    private static string? WhyUnused(XFleetSetting setting, XFleetRequirements requirements, ILookup<string, Rule> present)
-    {
-        if (setting.Needs is { } needed && !present.Contains(needed.Name))
-        {
-            return $"this has no effect without {needed.Name}=: add that, or remove the line";
-        }
+    private static string? WhyIncomplete(XFleetSetting setting, ILookup<string, Rule> present) =>
+        setting.Needs is { } needed && !present.Contains(needed.Name)
+            ? $"this has no effect without {needed.Name}=: add that, or remove the line"
+            : null;
 
-        return setting.UselessOn?.Invoke(requirements) is { } kind ? $"this has no effect on {kind}: remove the line" : null;
-    }
+    private static string? WhyUseless(XFleetSetting setting, XFleetRequirements requirements) =>
+        setting.UselessOn?.Invoke(requirements) is { } kind ? $"this has no effect on {kind}: remove the line" : null;
 
     private sealed record Rule(UnitOption Option, int Line)
     {

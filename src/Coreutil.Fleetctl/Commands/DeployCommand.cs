@@ -57,7 +57,7 @@ internal static class DeployCommand
             }
 
             var loader = values.CreateLoader(parsed, request.App, session.Context.Error, parsed.GetValue(isStrict));
-            var units = await loader.LoadAllAsync(given, cancel);
+            var units = loader.LoadAll(given);
             if (request.App is { } app)
             {
                 var typed = units;

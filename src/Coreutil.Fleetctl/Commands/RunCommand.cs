@@ -7,6 +7,7 @@ using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Journals;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Fleetctl.Shipping;
@@ -60,19 +61,25 @@ internal static class RunCommand
             var unit = isFilled
                 ? await LoadAsync(api, values.CreateLoader(parsed, own?.Name, context.Error), path, own?.Name, cancel)
                 : await FindAsync(api, context, path, typed.Any(ContainerPaths.IsContainer), own is not null, cancel);
+            using var shipment = new Shipment(api, context);
+            if (unit.Path.Length > 0)
+            {
+                context.Error.Note(await shipment.RefuseNewHarmsAsync([unit], cancel));
+            }
+
             if (parsed.GetValue(other) is { } line)
             {
                 unit = unit with { File = OtherCommand.Apply(unit.Name, unit.File, line) };
             }
 
-            return await RunAsync(api, context, unit, cancel);
+            return await RunAsync(api, context, shipment, unit, cancel);
         }
     }
 
-    private static async Task<int> RunAsync(IFleetApi api, AppletContext context, LocalUnit unit, CancellationToken cancel)
+    private static async Task<int> RunAsync(
+        IFleetApi api, AppletContext context, Shipment shipment, LocalUnit unit, CancellationToken cancel)
     {
         string name = unit.Name;
-        using var shipment = new Shipment(api, context);
         string nameOfRun = RunName.For(name);
         bool isLocal = unit.Path.Length > 0;
         if (isLocal && unit.Build is { } build)
@@ -133,7 +140,7 @@ internal static class RunCommand
     /// <summary>Loads a file as a deployment would.</summary>
     private static async Task<LocalUnit> LoadAsync(IFleetApi api, UnitLoader loader, string path, string? app, CancellationToken cancel)
     {
-        var units = await loader.LoadAllAsync([path], cancel);
+        var units = loader.LoadAll([path]);
         return app is null ? units[0] : (await AppNames.ApplyAsync(api, app, units, isAdopting: false, cancel))[0];
     }
 
@@ -153,9 +160,9 @@ internal static class RunCommand
 
             using var arguments = new UnitArguments(api, context) { IsOfApp = isOfApp };
             var source = await arguments.FindFileAsync(name, path, cancel);
-            var loader = new UnitLoader(context.Error);
-            await loader.WarnAsync(name, source, cancel);
-            return source.Text is null ? new(name, source.Path, source.File) : loader.Load(source) with { Name = name };
+            return source.Text is null
+                ? new(name, source.Path, source.File)
+                : new UnitLoader(context.Error).Judge(source) with { Name = name };
         }
         catch (UnitCreationException unreadable)
         {

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Loading;
@@ -16,7 +17,8 @@ public sealed partial class Placeholders
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Dictionary<string, string>> _defaultsByDirectory = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unused = new(StringComparer.Ordinal);
-    private readonly List<string> _warnings = [];
+    private readonly List<Harm> _harms = [];
+    private readonly List<string> _notes = [];
 
     /// <param name="paths">The files of --set-file. A later value replaces an earlier one, and those of --set come last.</param>
     /// <exception cref="FleetApiException">An assignment is invalid.</exception>
@@ -36,11 +38,13 @@ public sealed partial class Placeholders
         }
     }
 
-    /// <summary>The names of --set that no file has had so far.</summary>
-    public IEnumerable<string> Unused => _unused;
+    /// <summary>The values that do not mean what they seem to, and the names of --set that no file has had so far.</summary>
+    public IEnumerable<Harm> Harms => _harms.Concat(_unused.Select(name => new Harm(
+        $"--set {name} has no effect, because no file has @{name}@",
+        Advice: "Correct or remove that --set. A value that only some deployments use belongs into a file for --set-file.")));
 
-    /// <summary>The notes about the files of values. <c>--strict</c> accepts them.</summary>
-    public IEnumerable<string> Warnings => _warnings;
+    /// <summary>The notes about the files of values.</summary>
+    public IEnumerable<string> Notes => _notes;
 
     /// <summary>Returns the filled file. Its text keeps all lines in their places, so warnings name the right ones.</summary>
     /// <exception cref="FleetApiException">A name is not set, or a value does not fit its setting.</exception>
@@ -72,7 +76,7 @@ public sealed partial class Placeholders
     private static KeyValuePair<string, string> ParseAssignment(string word) => EnvironmentText.ParseAssignment(word)
         ?? throw new FleetApiException($"--set {word.Split('=')[0]}: write NAME=VALUE, with letters, digits and _ in the name");
 
-    private IEnumerable<KeyValuePair<string, string>> ReadFile(string path)
+    private KeyValuePair<string, string>[] ReadFile(string path)
     {
         if (!Path.Exists(path))
         {
@@ -80,17 +84,28 @@ public sealed partial class Placeholders
         }
 
         var file = TextFile.Read(path, LargestFile);
-        if (file.Warning is { } warning)
+        if (file.IsDamaged)
         {
-            _warnings.Add(warning);
+            throw new FleetApiException($"{path} is not UTF-8 text: save it as that");
         }
 
-        return file.IsDamaged
-            ? throw new FleetApiException($"{path} is not UTF-8 text: save it as that")
-            : EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true, Note, notesRepeats: true);
+        var misread = new List<string>();
+        KeyValuePair<string, string>[] values =
+            [.. EnvironmentText.ParseFile(file.Text, Refuse, remarksOnBackslash: true, (line, what) => misread.Add(Place(line, what)))];
+        if (file.Warning is { } lost)
+        {
+            (values.Any(pair => pair.Value.Contains('\uFFFD', StringComparison.Ordinal)) ? misread : _notes).Add(lost);
+        }
 
-        void Note(int line, string note) => _warnings.Add($"{path}:{line}: {note}");
-        void Refuse(int line, string reason) => throw new FleetApiException($"{path}:{line}: {reason}");
+        // A second pass finds the repeated names. They are harmless, because the later value counts as it does between two files.
+        var remarks = new List<string>();
+        _ = EnvironmentText.ParseFile(file.Text, note: (line, what) => remarks.Add(Place(line, what)), notesRepeats: true).ToList();
+        _notes.AddRange(remarks.Except(misread));
+        _harms.AddRange(misread.Select(text => new Harm(text)));
+        return values;
+
+        string Place(int line, string what) => $"{path}:{line}: {what}";
+        void Refuse(int line, string reason) => throw new FleetApiException(Place(line, reason));
     }
 
     /// <summary>A file of defaults is read only when it is needed, because a directory may use that name for something else.</summary>

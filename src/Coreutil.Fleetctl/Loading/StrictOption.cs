@@ -2,9 +2,9 @@ using System.CommandLine;
 
 namespace Coreutil.Fleetctl.Loading;
 
-/// <summary>The option of <c>deploy</c> and <c>unitctl verify</c> that turns each warning about a line into a failure.</summary>
+/// <summary>The option of <c>deploy</c> and <c>unitctl verify</c> that also refuses the lines which are only a note without it.</summary>
 public sealed class StrictOption : Option<bool>
 {
     public StrictOption()
-        : base("--strict") => Description = "Fail if a line of the files has no effect";
+        : base("--strict") => Description = "Also refuse unknown settings, and harmless lines without effect";
 }

@@ -1,12 +1,16 @@
 using System.Text.RegularExpressions;
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Loading;
 
+/// <param name="IsHarm">The entry was hardly put there to be skipped.</param>
+internal sealed record SkippedEntry(string Path, string Reason, bool IsHarm = false);
+
 /// <summary>Finds the unit files of a directory, and the files that only look like units.</summary>
-/// <param name="readsContainers">False without --app, where scripts rely on it that such files are skipped.</param>
+/// <param name="readsContainers">False without --app, where a container must be named.</param>
 internal sealed partial class UnitDirectory(bool readsContainers)
 {
     private const int HeadLength = 4096;
@@ -28,51 +32,55 @@ internal sealed partial class UnitDirectory(bool readsContainers)
         return units.Length > 0 ? units : throw new FleetApiException($"the directory {path} has no unit files");
     }
 
-    public IEnumerable<(string Path, string Reason)> FindSkipped(string directory) =>
-        from path in Directory.GetFileSystemEntries(directory).Order(StringComparer.Ordinal)
-        let reason = Directory.Exists(path) ? WhyDirectoryIsSkipped(path) : WhyFileIsSkipped(path)
-        where reason is not null
-        select (path, reason);
+    public IEnumerable<SkippedEntry> FindSkipped(string directory) => Directory.GetFileSystemEntries(directory)
+        .Order(StringComparer.Ordinal)
+        .Select(path => Directory.Exists(path) ? JudgeDirectory(path) : JudgeFile(path))
+        .OfType<SkippedEntry>();
 
     private bool HasType(string path) => UnitName.HasType(path) || (readsContainers && ContainerPaths.IsContainer(path));
 
     private bool IsUnit(string path) => HasType(path) && !Path.GetFileName(path).StartsWith('.');
 
-    private string? WhyDirectoryIsSkipped(string path)
+    private SkippedEntry? JudgeDirectory(string path)
     {
         if (Path.GetExtension(path) == ".d" && IsUnit(Path.ChangeExtension(path, null)))
         {
-            return "fleet has no drop-ins: move their settings into the unit's file";
+            return new(path, "fleet has no drop-ins: move their settings into the unit's file", IsHarm: true);
         }
 
         return Directory.EnumerateFiles(path, "*", new EnumerationOptions()).Any(file => IsUnit(file) && BeginsLikeUnit(file))
-            ? "deploy reads no units in subdirectories: move them up, or name this directory too"
+            ? new(path, "deploy reads no units in subdirectories: move them up, or name this directory too")
             : null;
     }
 
-    private string? WhyFileIsSkipped(string path)
+    private SkippedEntry? JudgeFile(string path)
     {
-        if (IsUnit(path) || (readsContainers && QuadletFiles.IsResource(path)))
+        if (IsUnit(path) || BuildFile.Is(path) || (readsContainers && QuadletFiles.IsResource(path)))
         {
             return null;
         }
 
-        if (!readsContainers && (ContainerPaths.IsContainer(path) || QuadletFiles.IsResource(path)))
+        if (Path.GetFileName(path).StartsWith('.'))
         {
-            return "only an application's directory has containers: add --app NAME, or name each .container file";
+            return BeginsLikeUnit(path) ? new(path, "its name begins with a dot") : null;
+        }
+
+        if (ContainerPaths.IsContainer(path) || QuadletFiles.IsResource(path))
+        {
+            // A service of the same name may have been made from the container.
+            bool isLost = ContainerPaths.IsContainer(path) && !File.Exists(ContainerPaths.AsService(path));
+            return new(path, "only an application's directory has containers: add --app NAME, or name each .container file", isLost);
         }
 
         if (Path.GetExtension(path) is ".pod" or ".kube")
         {
-            return "fleet does not read this type: write .container files";
+            return new(path, "fleet does not read this type: write .container files", IsHarm: true);
         }
 
-        if (BuildFile.Is(path) || !BeginsLikeUnit(path))
-        {
-            return null;
-        }
-
-        return HasType(path) ? "its name begins with a dot" : "its name does not end with a unit type such as .service";
+        // An editor keeps its copy as NAME~ or #NAME#.
+        string ending = Path.GetExtension(path).TrimStart('.');
+        bool isMisspelt = ending.All(char.IsAsciiLetter) && Spelling.Nearest(ending, [.. UnitName.AgentTypes, "container"]) is not null;
+        return BeginsLikeUnit(path) ? new(path, "its name does not end with a unit type such as .service", isMisspelt) : null;
     }
 
     private static bool BeginsLikeUnit(string path)

@@ -22,12 +22,11 @@ public static partial class UnitFileProblems
         }
 
         var verified = verifier.Verify(name, path, AsLoaded(text));
-        var faultyLines = verified.Select(problem => problem.Line).ToHashSet();
         UnitProblem[] ofFleet =
         [
             .. XFleetWarnings.Find(name, text).Select(warning => new UnitProblem(warning.Line, 1, warning.What)
             {
-                IsAdvice = !warning.IsRefusal && !faultyLines.Contains(warning.Line),
+                IsAdvice = warning.IsHarmless,
             }),
         ];
 
@@ -39,7 +38,8 @@ public static partial class UnitFileProblems
             ofSystemd = ofSystemd.Select(problem => problem.IsLenientCalendar ? problem with { IsAdvice = true, IsNote = true } : problem);
         }
 
-        UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).Concat(FindShellSyntax(text)).OrderBy(problem => problem.Line)];
+        var ofShell = FindShellSyntax(text, isNote: !verifier.IsForOtherMachines);
+        UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).Concat(ofShell).OrderBy(problem => problem.Line)];
         if (all.Length <= MostProblems)
         {
             return [.. all];
@@ -57,11 +57,12 @@ public static partial class UnitFileProblems
     /// <summary>With <c>--strict</c> advice counts too, except for a note.</summary>
     public static bool Fails(UnitProblem problem, bool isStrict) => !problem.IsAdvice || (isStrict && !problem.IsNote);
 
-    private static IEnumerable<UnitProblem> FindShellSyntax(string text) =>
+    /// <param name="isNote">The file is only for this machine, whose own verification would pass it.</param>
+    private static IEnumerable<UnitProblem> FindShellSyntax(string text, bool isNote) =>
         from placed in UnitFileReader.Read(text).Options
         let note = ShellSyntax.FindNote(placed.Option)
         where note is not null
-        select new UnitProblem(placed.Line, placed.Column, note) { IsAdvice = true, IsNote = true };
+        select new UnitProblem(placed.Line, placed.Column, note) { IsAdvice = isNote, IsNote = isNote };
 
     /// <summary>fleet fires a timer with <c>Once=true</c> itself, so its calendar may have a form that only systemd refuses.</summary>
     private static bool IsFiredByFleet(string name, string text) => UnitName.Suffix(name) == "timer"

@@ -2,6 +2,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Portable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
@@ -13,64 +14,60 @@ public sealed record LocalUnit(string Name, string Path, UnitFile File, BuildFil
 {
     /// <summary>The file before its names got the prefix of an application. Advice quotes this one, because the user edits it.</summary>
     public UnitFile Written { get; init; } = File;
+
+    /// <summary>Why the file is refused, unless the cluster has it already. A harm of the whole command belongs to each unit.</summary>
+    public Harm[] Harms { get; init; } = [];
 }
 
-/// <summary>Turns local files into units for every command: it fills placeholders, converts containers, and warns of mistakes.</summary>
+/// <summary>Turns local files into units for every command: it fills placeholders, converts containers, and finds mistakes.</summary>
 /// <param name="placeholders">Null leaves each <c>@NAME@</c> as it is.</param>
 public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders = null, string? app = null)
 {
+    private const string LineAdvice = "Correct each of these lines. If one is meant to have no effect, begin it with #.";
+
     private readonly UnitVerifier _verifier = new(ReadSpecifiers()) { IsForOtherMachines = true };
     private readonly UnitDirectory _directories = new(readsContainers: app is not null);
 
     // Several instances may be links to the same template.
     private readonly HashSet<string> _warnedFiles = new(StringComparer.Ordinal);
 
-    /// <summary>True once a warning was about an invalid line, and not only advice.</summary>
-    public bool HasErrors { get; private set; }
-
-    /// <summary>With <c>--strict</c>, <see cref="LoadAllAsync"/> fails after a warning about a line.</summary>
+    /// <summary>With <c>--strict</c>, a line without effect counts as a harm even if none is known.</summary>
     public bool IsStrict { get; init; }
 
-    /// <summary>Reads the files of <see cref="LoadAllAsync"/>. Null: they count as they are.</summary>
+    /// <summary>Reads the files of <see cref="LoadAll"/>. Null: they count as they are.</summary>
     public Func<string, TextFile>? ReadText { get; set; }
 
-    /// <summary>Loads files and directories, with all their warnings.</summary>
+    /// <summary>Loads files and directories with their harms, and prints their notes.</summary>
     /// <exception cref="FleetApiException">A file cannot be read, filled or converted.</exception>
-    public async Task<List<LocalUnit>> LoadAllAsync(string[] paths, CancellationToken cancel)
+    public List<LocalUnit> LoadAll(string[] paths)
     {
         if (paths is [var first, ..] && paths.All(UnitDirectory.IsBuild))
         {
             throw new FleetApiException($"{first} is no unit: name the .container file that has it in Image=, or their directory");
         }
 
-        var units = new List<LocalUnit>();
+        List<LocalUnit> units;
+        Harm[] ofDirectories;
         try
         {
-            await WarnOfSkippedAsync(paths);
-            foreach (string path in paths.Where(one => !UnitDirectory.IsBuild(one)).SelectMany(_directories.Expand))
-            {
-                units.Add(await LoadFileAsync(path, cancel));
-            }
+            ofDirectories = JudgeSkipped(paths);
+            units = [.. paths.Where(one => !UnitDirectory.IsBuild(one)).SelectMany(_directories.Expand).Select(LoadFile)];
         }
         catch (Exception unreadable) when (unreadable is UnitCreationException or IOException or UnauthorizedAccessException)
         {
             throw new FleetApiException(unreadable is UnitCreationException ? unreadable.Message : unreadable.Reason(), unreadable);
         }
 
-        foreach (string warning in placeholders?.Warnings ?? [])
-        {
-            await warnings.WriteLineAsync(warning.AsMemory(), cancel);
-        }
-
-        foreach (string name in placeholders?.Unused ?? [])
-        {
-            await warnings.WriteLineAsync($"WARNING: --set {name} has no effect, because no file has @{name}@");
-        }
+        warnings.Note(placeholders?.Notes);
+        Harm[] ofCommand = [.. ofDirectories, .. placeholders?.Harms ?? []];
 
         // A unit that names the tag of a build would otherwise get the image from before that build.
         var builds = units.Where(unit => unit.Build is not null).ToLookup(unit => PinnedImage.Read(unit.File)?.Name, unit => unit.Build);
-        units = units.ConvertAll(unit => unit with { Build = unit.Build ?? builds[PinnedImage.Read(unit.File)?.Name].FirstOrDefault() });
-        return IsStrict && HasErrors ? throw new FleetApiException("--strict refuses the lines above: correct or remove them") : units;
+        return units.ConvertAll(unit => unit with
+        {
+            Build = unit.Build ?? builds[PinnedImage.Read(unit.File)?.Name].FirstOrDefault(),
+            Harms = [.. unit.Harms, .. ofCommand],
+        });
     }
 
     /// <summary>Returns the unit of a local file, without warnings.</summary>
@@ -86,29 +83,47 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
         return new(source.Name, source.Path, EscapedLineEnds.Separate(converted), build);
     }
 
-    /// <summary>Warns once for each file about lines that will have no effect. As in fleet 1.0, the unit is still created.</summary>
-    public async Task WarnAsync(string name, UnitSource source, CancellationToken cancel)
+    /// <summary>Like <see cref="Load"/>, with the harms of its lines.</summary>
+    /// <param name="printsNotes">False if <see cref="WarnAsync"/> follows.</param>
+    public LocalUnit Judge(UnitSource source, bool printsNotes = true)
     {
-        if (source.Text is not { } text || !_warnedFiles.Add(FinalTargetOf(Path.GetFullPath(source.Path))))
+        var unit = Load(source);
+        var remarks = FindRemarks(unit.Name, source).ToLookup(remark => remark.IsHarm, remark => remark.Text);
+        if (printsNotes && IsFirstUse(source))
         {
-            return;
+            warnings.Note(remarks[false]);
         }
 
-        if (text.Warning is { } warning)
+        return unit with { Harms = [.. remarks[true].Select(text => new Harm(text, LineAdvice))] };
+    }
+
+    /// <summary>Names the lines that will have no effect, once for each file. As in fleet 1.0, the unit is still created.</summary>
+    public async Task WarnAsync(string name, UnitSource source, CancellationToken cancel)
+    {
+        foreach (var (text, _) in source.Text is not null && IsFirstUse(source) ? FindRemarks(name, source) : [])
         {
-            HasErrors |= text.IsDamaged;
-            await warnings.WriteLineAsync(warning.AsMemory(), cancel);
+            await warnings.WriteLineAsync(text.AsMemory(), cancel);
+        }
+    }
+
+    private bool IsFirstUse(UnitSource source) => _warnedFiles.Add(FinalTargetOf(Path.GetFullPath(source.Path)));
+
+    private IEnumerable<(string Text, bool IsHarm)> FindRemarks(string name, UnitSource source)
+    {
+        string settings = source.File.Serialise();
+        if (source.Text is { Warning: { } lost, IsDamaged: var isDamaged })
+        {
+            yield return (lost, isDamaged || settings.Contains('\uFFFD', StringComparison.Ordinal));
         }
 
         foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, Fill(source).Text))
         {
-            HasErrors |= UnitFileProblems.Fails(problem, IsStrict);
-            await warnings.WriteLineAsync($"{source.Path}:{problem.Line}: {problem.What}".AsMemory(), cancel);
+            yield return ($"{source.Path}:{problem.Line}: {problem.What}", UnitFileProblems.Fails(problem, IsStrict));
         }
 
-        if (placeholders is null && source.File.Serialise().Contains($"@{Placeholders.App}@", StringComparison.Ordinal))
+        if (placeholders is null && settings.Contains($"@{Placeholders.App}@", StringComparison.Ordinal))
         {
-            await warnings.WriteLineAsync($"WARNING: {source.Path} has @{Placeholders.App}@, which only --app replaces");
+            yield return ($"{source.Path} has @{Placeholders.App}@, which only --app replaces", IsHarm: true);
         }
     }
 
@@ -120,23 +135,18 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
         return placeholders?.Fill(source.Path, typed) ?? (source.File, typed);
     }
 
-    private async Task<LocalUnit> LoadFileAsync(string path, CancellationToken cancel)
-    {
-        var source = UnitSource.Read(ContainerPaths.AsService(Path.GetFileName(path)), path, ReadText)
-            ?? throw new FleetApiException($"{path}: {(Permission.Hides(path) ? Permission.Denied : "no such file")}");
-        var unit = Load(source);
-        await WarnAsync(unit.Name, source, cancel);
-        return unit;
-    }
+    private LocalUnit LoadFile(string path) => Judge(UnitSource.Read(ContainerPaths.AsService(Path.GetFileName(path)), path, ReadText)
+        ?? throw new FleetApiException($"{path}: {(Permission.Hides(path) ? Permission.Denied : "no such file")}"));
 
-    private async Task WarnOfSkippedAsync(string[] paths)
+    /// <summary>Prints the notes about the entries that only look like units, and returns their harms.</summary>
+    private Harm[] JudgeSkipped(string[] paths)
     {
+        const string Advice = "To skip a file or directory on purpose, begin its name with a dot.";
         var named = paths.Where(Path.Exists).Select(FullPathOf);
-        var skipped = paths.Where(Directory.Exists).SelectMany(_directories.FindSkipped);
-        foreach (var (path, reason) in skipped.ExceptBy(named, one => FullPathOf(one.Path)))
-        {
-            await warnings.WriteLineAsync($"WARNING: {path} is skipped, because {reason}");
-        }
+        var skipped = paths.Where(Directory.Exists).SelectMany(_directories.FindSkipped).ExceptBy(named, one => FullPathOf(one.Path))
+            .ToLookup(one => one.IsHarm, one => $"{one.Path} is skipped, because {one.Reason}");
+        warnings.Note(skipped[false]);
+        return [.. skipped[true].Select(text => new Harm(text, Advice))];
 
         static string FullPathOf(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
     }

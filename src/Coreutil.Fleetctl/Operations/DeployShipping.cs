@@ -5,6 +5,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Shipping;
 
 namespace Coreutil.Fleetctl.Operations;
@@ -24,13 +25,13 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
     /// <summary>Returns the request with its files. The cluster then knows when it has begun, so it cannot replace a later one.</summary>
     public async Task<DeployRequest> RunAsync(List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
     {
+        await JudgeAsync(units, request.App, cancel);
         var builds = units.FindAll(unit => shipment.Pins.Builds(unit.Build));
         foreach (var unit in builds)
         {
             await shipment.Pins.CheckAsync(unit.Build!, cancel);
         }
 
-        await WarnAsync(units, request.App, cancel);
         try
         {
             if (builds.Count > 0)
@@ -106,17 +107,16 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
         }
     }
 
-    private async Task WarnAsync(List<LocalUnit> units, string? app, CancellationToken cancel)
+    private async Task JudgeAsync(List<LocalUnit> units, string? app, CancellationToken cancel)
     {
-        // The list of all units is large, so it is read only if it may remove a warning.
-        if (!DeployWarnings.Find(units, app, stored: []).Any())
+        // The list of all units is large, so it is read only if it may remove a remark.
+        var remarks = new DeployRemarks(units, app, stored: []);
+        if (!remarks.IsEmpty)
         {
-            return;
+            remarks = new(units, app, await api.ListUnitsAsync(cancel));
         }
 
-        foreach (string warning in DeployWarnings.Find(units, app, await api.ListUnitsAsync(cancel)))
-        {
-            await context.Error.WriteLineAsync($"WARNING: {warning}");
-        }
+        context.Error.Note(remarks.Notes);
+        context.Error.Note(await shipment.RefuseNewHarmsAsync(remarks.AddHarms(), cancel));
     }
 }

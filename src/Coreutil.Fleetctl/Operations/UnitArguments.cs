@@ -12,6 +12,7 @@ using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
+using Coreutil.Fleetctl.Sessions;
 using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
 
@@ -26,6 +27,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     private readonly Shipment _shipment = new(api, context);
     private readonly UnitLoader _loader = new(context.Error);
     private readonly Dictionary<string, TextFile> _texts = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _judged = new(StringComparer.Ordinal);
     private readonly HashSet<string> _differing = new(StringComparer.Ordinal);
 
     /// <summary>False for a command without --replace, so that its warnings name another way.</summary>
@@ -120,9 +122,22 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     }
 
     /// <summary>Returns the file as the registry would have it, with checksums for its local paths and its image.</summary>
-    /// <exception cref="FleetApiException">A path or the image cannot be packed.</exception>
-    public async Task<UnitFile> PackAsync(UnitSource source, CancellationToken cancel) =>
-        source.Path.Length == 0 ? source.File : await _shipment.PrepareAsync(_loader.Load(source), cancel);
+    /// <exception cref="FleetApiException">The file does a harm, or a path or the image cannot be packed.</exception>
+    public async Task<UnitFile> PackAsync(UnitSource source, CancellationToken cancel)
+    {
+        if (source.Path.Length == 0)
+        {
+            return source.File;
+        }
+
+        if (!IsUpstreams(source) && !_judged.Contains(source.Path))
+        {
+            await _shipment.RefuseNewHarmsAsync([_loader.Judge(source, printsNotes: false)], cancel);
+            _judged.Add(source.Path);
+        }
+
+        return await _shipment.PrepareAsync(_loader.Load(source), cancel);
+    }
 
     /// <summary>Like <see cref="PackAsync"/>, and uploads what the members lack.</summary>
     public async Task<UnitFile> ShipAsync(UnitSource source, CancellationToken cancel)
@@ -147,7 +162,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         return text;
     }
 
-    /// <summary>Refuses a faulty container, and a file that fleet 1.0 must not get, before any unit is created.</summary>
+    /// <summary>Refuses a faulty file that fleet 1.0 could not run, before any unit is created.</summary>
     private async Task CheckAheadAsync(IEnumerable<string> arguments, bool isReplacing, CancellationToken cancel)
     {
         foreach (string argument in arguments)
@@ -156,7 +171,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             string? path = ((string[])[name, Instance.ServiceOf(name)])
                 .Select(unit => ContainerPaths.FileOf(Path.Combine(Path.GetDirectoryName(argument) ?? "", unit)))
                 .FirstOrDefault(File.Exists);
-            if (path is null || !(ContainerPaths.IsContainer(path) || await IsTooNewAsync(path, cancel)))
+            if (path is null || !(ContainerPaths.IsContainer(path) || NeedsCoreutil(path)))
             {
                 continue;
             }
@@ -176,7 +191,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
             }
             catch (FleetApiException refused) when (!local.IsContainer)
             {
-                throw new UnitCreationException($"failed creating unit {name}: {refused.Message}", refused);
+                throw new UnitCreationException($"failed creating unit {name}: {refused.Message}\n{refused.Advice}".TrimEnd(), refused);
             }
         }
     }
@@ -220,12 +235,14 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         }
     }
 
-    private async Task<bool> IsTooNewAsync(string path, CancellationToken cancel)
+    /// <summary>True if fleet 1.0 could run the file. As there, no mistake in its lines keeps it out.</summary>
+    private static bool IsUpstreams(UnitSource source) => !source.IsContainer && NativeFleetd.FindNativeSetting(source.File) is null;
+
+    private bool NeedsCoreutil(string path)
     {
         try
         {
-            var local = ReadLocal(Path.GetFileName(path), path);
-            return local is not null && await _shipment.Fleetd.FindIgnoredAsync(local.File, cancel) is not null;
+            return ReadLocal(Path.GetFileName(path), path) is { } local && !IsUpstreams(local);
         }
         catch (UnitCreationException)
         {
@@ -311,8 +328,6 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         return true;
     }
 
-    private static string ComparedTextOf(UnitFile file) => InstanceCount.Remove(SecretPins.Remove(file)).Serialise();
-
     /// <param name="withImage">Also looks whether the tag has moved, which takes too long for a mere warning.</param>
     private async Task<bool> IsSameAsync(UnitSource local, UnitEntry present, bool withImage, CancellationToken cancel)
     {
@@ -320,11 +335,11 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         {
             if (withImage)
             {
-                return ComparedTextOf(await PackAsync(local, cancel)) == ComparedTextOf(present.File);
+                return StoredFiles.AreSame(await PackAsync(local, cancel), present.File);
             }
 
             var packed = _shipment.Pack(_loader.Load(local).File, UnitSource.DirectoryOf(local.Path), cancel);
-            return ComparedTextOf(PinnedImage.Remove(packed)) == ComparedTextOf(PinnedImage.Remove(present.File));
+            return StoredFiles.AreSameWithoutImage(packed, present.File);
         }
         catch (FleetApiException)
         {

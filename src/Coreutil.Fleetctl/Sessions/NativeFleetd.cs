@@ -11,12 +11,8 @@ internal sealed class NativeFleetd(IFleetApi api)
 
     public async Task<bool> IsNativeAsync(CancellationToken cancel) => _isNative ??= await api.ReadAvailabilityAsync(cancel) is not null;
 
-    /// <summary>Returns a setting of the file that the fleetd would store without keeping fleet 1.0 from running it, or null.</summary>
-    public async Task<string?> FindIgnoredAsync(UnitFile file, CancellationToken cancel)
-    {
-        string? setting = new XFleetSection("", LocalFetch.AsUploaded(file)).FindNativeSetting();
-        return setting is null || await IsNativeAsync(cancel) ? null : setting;
-    }
+    /// <summary>Returns a setting of the file that fleet 1.0 cannot honour, or null.</summary>
+    public static string? FindNativeSetting(UnitFile file) => new XFleetSection("", LocalFetch.AsUploaded(file)).FindNativeSetting();
 
     /// <param name="feature">The option that the user has asked for.</param>
     /// <exception cref="FleetApiException">The fleetd is that of fleet 1.0.</exception>
@@ -31,7 +27,7 @@ internal sealed class NativeFleetd(IFleetApi api)
     /// <exception cref="FleetApiException">The fleetd is that of fleet 1.0, and would ignore a setting of the file.</exception>
     public async Task RequireAsync(UnitFile file, CancellationToken cancel)
     {
-        if (await FindIgnoredAsync(file, cancel) is { } setting)
+        if (FindNativeSetting(file) is { } setting && !await IsNativeAsync(cancel))
         {
             throw Refusal($"{setting}=");
         }

@@ -1,12 +1,12 @@
-using System.Text.RegularExpressions;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>Finds the private files that a build can copy into its image, which each user of the machines can read.</summary>
-internal sealed partial class BuildContext
+internal sealed class BuildContext
 {
     private const int MostNamed = 5;
 
@@ -36,8 +36,8 @@ internal sealed partial class BuildContext
         }
     }
 
-    /// <summary>Returns the warning with the lines for the ignore file, or null. A line <c>!NAME</c> there says that it is meant.</summary>
-    public string? DescribePrivateFiles(CancellationToken cancel)
+    /// <summary>Returns the harm with the lines for the ignore file, or null. A line <c>!NAME</c> there says that it is meant.</summary>
+    public Harm? FindPrivateFiles(CancellationToken cancel)
     {
         if (!Directory.Exists(_file.Context))
         {
@@ -51,19 +51,18 @@ internal sealed partial class BuildContext
             return null;
         }
 
-        var paths = found.Select(one => Path.GetRelativePath(_file.Context, one.FullName)).Order(StringComparer.Ordinal);
+        string[] paths = [.. found.Select(one => Path.GetRelativePath(_file.Context, one.FullName)).Order(StringComparer.Ordinal)];
         string named = string.Join(", ", paths.Take(MostNamed)) + (found.Count > MostNamed ? $" and {found.Count - MostNamed} more" : "");
-        var lines = found.Select(one => $"**/{Wildcard().Replace(one.Name, @"\$0")}").Distinct().Order(StringComparer.Ordinal);
-        string ignoreFile = Path.GetRelativePath(".", _ignoreFile);
-        return PlainText.Of($"{_file.Name} can copy {named} into its image. End {ignoreFile} with these lines:")
-            + string.Concat(lines.Select(line => $"\n{PlainText.Of(line)}"));
+        string[] advice =
+        [
+            $"End {Path.GetRelativePath(".", _ignoreFile)} with these lines:",
+            .. found.Select(one => $"**/{IgnoreRule.Escape(one.Name)}").Distinct().Order(StringComparer.Ordinal),
+            $"If the image needs such a file, end it with a line like !{IgnoreRule.Escape(paths[0])}",
+        ];
+        return new(
+            PlainText.Of($"{_file.Name} can copy {named} into its image, which each user of the machines can read"),
+            string.Join('\n', advice.Select(PlainText.Of)));
     }
-
-    [GeneratedRegex(@"[*?[\\]")]
-    private static partial Regex Wildcard();
-
-    [GeneratedRegex(@"\.(example|sample|template|dist)$")]
-    private static partial Regex Sample();
 
     private bool IsSent(FileSystemInfo entry) => _rules.LastOrDefault(rule => rule.Covers(entry)) is not { IsException: false };
 
@@ -76,7 +75,8 @@ internal sealed partial class BuildContext
         foreach (var entry in directory.EnumerateFileSystemInfos("*", _withoutLinks))
         {
             cancel.ThrowIfCancellationRequested();
-            if ((SourceTree.IsPrivate(entry.Name) && !Sample().IsMatch(entry.Name)) || _file.SecretFiles.Contains(entry.FullName))
+            bool isNamed = PrivateFiles.HasSecretName(entry.Name) || _file.SecretFiles.Contains(entry.FullName);
+            if (isNamed || (entry is FileInfo && IsSent(entry) && PrivateFiles.IsKey(entry)))
             {
                 yield return entry;
             }

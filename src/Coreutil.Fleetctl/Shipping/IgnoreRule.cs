@@ -1,10 +1,11 @@
+using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Shipping;
 
 /// <summary>A line of a <c>.fleetignore</c>, with the meaning that it has in gitignore(5).</summary>
-internal sealed class IgnoreRule
+internal sealed partial class IgnoreRule
 {
     public const string FileName = ".fleetignore";
 
@@ -39,6 +40,15 @@ internal sealed class IgnoreRule
         return [.. lines.Select(TrimEnd).Where(line => line is [not '#', ..]).Select(line => new IgnoreRule(directory, line))];
     }
 
+    /// <summary>Reads the rules from the unit's directory down to the parent of a path. There are none for a path outside it.</summary>
+    public static IgnoreRule[] ReadAbove(string path, string unitDirectory) =>
+        path.StartsWith($"{unitDirectory.TrimEnd('/')}/", StringComparison.Ordinal) && Path.GetDirectoryName(path) is { } parent
+            ? [.. ReadAbove(parent, unitDirectory), .. ReadIn(parent)]
+            : [];
+
+    /// <summary>Returns the pattern that matches only this path.</summary>
+    public static string Escape(string path) => Special().Replace(path, @"\$0");
+
     /// <summary>Reads a <c>.dockerignore</c>, in which each pattern begins at the top of the context.</summary>
     public static IgnoreRule[] ReadForBuild(string path, string context) =>
     [
@@ -51,7 +61,8 @@ internal sealed class IgnoreRule
     public static IgnoreRule ForBuild(string pattern, string context) => new(context, pattern.Insert(pattern.StartsWith('!') ? 1 : 0, "/"));
 
     /// <summary>True if the rule matches the entry, and spells its name out.</summary>
-    public bool Names(FileSystemInfo entry) => _parts.LastOrDefault() == entry.Name && Matches(entry, isDirectory: true);
+    public bool Names(FileSystemInfo entry) =>
+        _parts is [.., var last] && (last == entry.Name || last == Escape(entry.Name)) && Matches(entry, isDirectory: true);
 
     /// <summary>True if the rule matches the entry, or a directory around it.</summary>
     public bool Covers(FileSystemInfo? entry) =>
@@ -66,6 +77,9 @@ internal sealed class IgnoreRule
 
         return Matches(_isAnchored ? entry.FullName[_base.Length..].Split('/') : [entry.Name]);
     }
+
+    [GeneratedRegex(@"[*?[\\]| \z")]
+    private static partial Regex Special();
 
     private static string TrimEnd(string line) => line.EndsWith("\\ ", StringComparison.Ordinal) ? line : line.TrimEnd();
 

@@ -1,11 +1,12 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Uploads;
-using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Shipping;
 
@@ -18,7 +19,8 @@ internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi?
     /// <summary>Docker uses BuildKit unasked from this version on. Compose always does.</summary>
     private const int FirstWithBuildKit = 23;
 
-    /// <summary>Finds the engine, and prints what the user should know before the build.</summary>
+    /// <summary>Finds the engine, and judges the build. Nobody knows beforehand whether it gives a new image.</summary>
+    /// <exception cref="FleetApiException">The image would get a private file, or an argument that is not meant.</exception>
     /// <exception cref="IOException">There is no engine, or the image would get the secrets of an import.</exception>
     public static async Task<ImageBuild> CheckAsync(
         BuildFile file, EngineClient[] engines, IFilesApi? cluster, AppletContext context, CancellationToken cancel)
@@ -26,15 +28,15 @@ internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi?
         var client = await FindEngineAsync(engines, context, cancel);
         var sent = new BuildContext(file, client.Engine);
         sent.RefuseImportedSecrets();
-        string?[] warnings =
+        Harm?[] harms =
         [
-            sent.DescribePrivateFiles(cancel),
-            .. file.Variables.Where(name => context.Variable(name) is null)
-                .Select(name => $"{file.Name} is built without {name}: export that variable"),
-            .. file.ArgumentsWithVariables.Select(name => $"{file.Name}: the variable in BuildArg={name}=… stays text: "
-                + $"write only BuildArg={name} and export {name}, or use @NAME@ with --set. $$ is the sign itself"),
+            sent.FindPrivateFiles(cancel),
+            .. file.Variables.Where(name => !context.Environment.ContainsKey(name)).Select(name => new Harm(
+                $"{file.Name} would be built without {name}: export that variable, which may be empty, or remove BuildArg={name}")),
+            .. file.ArgumentsWithVariables.Select(name => new Harm($"{file.Name}: the variable in BuildArg={name}=… stays text: "
+                + $"write only BuildArg={name} and export {name}, or use @NAME@ with --set. $$ is the sign itself")),
         ];
-        await AdmissionCheck.WarnAsync(context, [.. warnings.OfType<string>()]);
+        Harm.RefuseAny(harms.OfType<Harm>());
         return new(file, client, cluster, context);
     }
 

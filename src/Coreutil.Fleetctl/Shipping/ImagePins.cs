@@ -6,6 +6,7 @@ using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Shipping;
@@ -19,6 +20,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     private readonly Dictionary<(string Source, string? Architecture), SavedImage> _saved = [];
     private readonly Dictionary<string, ImageBuild> _builds = new(StringComparer.Ordinal);
     private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _unpinned = new(StringComparer.Ordinal);
 
     /// <summary>The engines that this computer may have.</summary>
     public EngineClient[] Engines { get; init; } = [new(ContainerEngine.Docker, ["docker"]), new(ContainerEngine.Podman, ["podman"])];
@@ -62,13 +64,18 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
             return found.Image.AddTo(file);
         }
 
-        Warn($"no machine has an engine for {Instance.ServiceOf(unit)}, so the tag of {name} is not pinned: deploy again when one has");
+        string service = Instance.ServiceOf(unit);
+        if (_unpinned.Add(service))
+        {
+            context.Error.Note($"no machine has an engine for {service}, so the tag of {name} is not pinned: deploy again when one has");
+        }
+
         return file;
     }
 
     public bool Builds(BuildFile? build) => build is not null && !SkipsBuilds;
 
-    /// <summary>Prints the warnings about a build, once.</summary>
+    /// <summary>Judges a build, once.</summary>
     /// <exception cref="FleetApiException">The build could not begin.</exception>
     public async Task<ImageBuild> CheckAsync(BuildFile build, CancellationToken cancel)
     {
@@ -77,7 +84,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
             return _builds[build.Name] =
                 _builds.GetValueOrDefault(build.Name) ?? await ImageBuild.CheckAsync(build, Engines, api.Files, context, cancel);
         }
-        catch (IOException failure)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw Refusal(build, failure.Message, failure);
         }

@@ -3,7 +3,9 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Shipping;
@@ -13,7 +15,7 @@ public sealed class PackedPaths(AppletContext context) : IDisposable
 {
     private readonly OrderedDictionary<(string Directory, string Path), Parcel> _parcels = [];
     private readonly Dictionary<(string Directory, string Path), SourceTree> _trees = [];
-    private readonly HashSet<string> _checked = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Harm[]> _harms = new(StringComparer.Ordinal);
 
     public IEnumerable<Parcel> Parcels => _parcels.Values;
 
@@ -30,20 +32,15 @@ public sealed class PackedPaths(AppletContext context) : IDisposable
 
     /// <summary>Like <see cref="Pack(UnitFile, string, CancellationToken)"/>, and checks the unit's programs in the upload.</summary>
     /// <exception cref="FleetApiException">A path cannot be packed, or the unit could not start.</exception>
-    public UnitFile PackToRun(string unit, UnitFile file, string directory, CancellationToken cancel)
+    public UnitFile PackToRun(string unit, UnitFile file, string directory, CancellationToken cancel) =>
+        Inspect(unit, file, directory, cancel).File;
+
+    /// <summary>Returns the unit with the file of <see cref="PackToRun"/>, and with the harms of its uploads.</summary>
+    /// <exception cref="FleetApiException">A path cannot be packed, or the unit could not start.</exception>
+    public LocalUnit Judge(LocalUnit unit, CancellationToken cancel)
     {
-        var packed = Pack(file, directory, cancel);
-
-        // The instances of a template share its file.
-        string service = Instance.ServiceOf(unit);
-        string identity = $"{service} {packed.Serialise()}";
-        if (file.Options.Any(option => LocalFetch.Of(option) is not null) && !_checked.Contains(identity))
-        {
-            CheckPrograms(service, file, directory);
-            _checked.Add(identity);
-        }
-
-        return packed;
+        var (packed, harms) = Inspect(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel);
+        return unit with { File = packed, Harms = [.. unit.Harms, .. harms] };
     }
 
     public void Dispose()
@@ -71,19 +68,45 @@ public sealed class PackedPaths(AppletContext context) : IDisposable
     private static string PathOf(LocalFetch local, string directory) =>
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(local.Path, directory));
 
-    private void CheckPrograms(string service, UnitFile file, string directory)
+    private (UnitFile File, Harm[] Harms) Inspect(string unit, UnitFile file, string directory, CancellationToken cancel)
     {
-        ProgramProblem[] problems;
+        var packed = Pack(file, directory, cancel);
+        if (!file.Options.Any(option => LocalFetch.Of(option) is not null))
+        {
+            return (packed, []);
+        }
+
+        // The instances of a template share its file.
+        string service = Instance.ServiceOf(unit);
+        string identity = $"{service} {packed.Serialise()}";
         try
         {
-            problems = [.. new ShippedPrograms(ListFiles(file, directory), directory).FindProblems(file)];
+            return (packed, _harms[identity] = _harms.GetValueOrDefault(identity)
+                ?? [.. FindPrivateFiles(file, directory), .. CheckPrograms(service, file, directory)]);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw Refusal(service, failure.Reason(), failure);
         }
+    }
 
-        foreach (var problem in problems)
+    private IEnumerable<Harm> FindPrivateFiles(UnitFile file, string directory)
+    {
+        return file.Options.Select(LocalFetch.Of).OfType<LocalFetch>().Select(Find).OfType<Harm>();
+
+        Harm? Find(LocalFetch local) => _trees.TryGetValue((directory, PathOf(local, directory)), out var tree)
+            ? PrivateUploads.FindInDirectory(local.Path, tree)
+            : PrivateUploads.FindInFile(local.Path, new(PathOf(local, directory)), directory, HasVariables(local));
+
+        bool HasVariables(LocalFetch local) => FetchItem.Parse(local.Sample) is { Subdirectory: [_, ..] place }
+            && file.Values(ContainerSection.Stored, "EnvironmentFile").Any(line => line.Contains($"}}/{place}/", StringComparison.Ordinal));
+    }
+
+    /// <summary>Prints the notes, and returns the harms.</summary>
+    private List<Harm> CheckPrograms(string service, UnitFile file, string directory)
+    {
+        var harms = new List<Harm>();
+        foreach (var problem in new ShippedPrograms(ListFiles(file, directory), directory).FindProblems(file))
         {
             string text = PlainText.Of($"{service}: {problem.Text}");
             if (problem.IsRefusal)
@@ -91,8 +114,17 @@ public sealed class PackedPaths(AppletContext context) : IDisposable
                 throw new FleetApiException(text);
             }
 
-            context.Error.WriteLine($"WARNING: {text}");
+            if (problem.IsHarm)
+            {
+                harms.Add(new(text, Advice: "If a command may fail, write - before its program."));
+            }
+            else
+            {
+                context.Error.Note(text);
+            }
         }
+
+        return harms;
     }
 
     private ShippedFiles ListFiles(UnitFile file, string directory)

@@ -5,6 +5,7 @@ using Coreutil.Core.Linux;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Uploads;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Shipping;
 
@@ -15,12 +16,7 @@ public sealed class Parcel(string label, string sum, FileStream? content) : IDis
 {
     private const int MostNamed = 5;
 
-    /// <summary>With a umask of 077, all files of a project are private.</summary>
-    private const int MostPrivateNamed = 100;
-
-    private const string Exposed = "other users of the machines can read it after the upload";
     private const string ForMac = "built for macOS (Mach-O), so no machine can run it";
-    private const string AsSecret = "give it to the unit with 'fleetctl secret set' and Credential=";
 
     public string Label => label;
 
@@ -46,17 +42,11 @@ public sealed class Parcel(string label, string sum, FileStream? content) : IDis
             throw new IOException($"it exceeds the limit of {Resources.Size(UploadLimits.Bytes)}: fetch it from a URL");
         }
 
-        if (SourceTree.IsOwnerOnly(File.GetUnixFileMode(file.SafeFileHandle)))
-        {
-            context.Error.WriteLine($"WARNING: only its owner may read {label}, but {Exposed}. "
-                + $"Remove its line, and {AsSecret}. If it is not secret, run 'chmod +r' on it.");
-        }
-
         Span<byte> header = stackalloc byte[MacFiles.HeaderBytes];
         int count = RandomAccess.Read(file.SafeFileHandle, header, fileOffset: 0);
         if (MacFiles.IsProgram(header[..count]))
         {
-            context.Error.WriteLine($"WARNING: {label} is {ForMac}. Build it for Linux.");
+            context.Error.Note($"{label} is {ForMac}. Build it for Linux.");
         }
 
         return new(label, Convert.ToHexStringLower(SHA256.HashData(file)), file);
@@ -66,20 +56,18 @@ public sealed class Parcel(string label, string sum, FileStream? content) : IDis
     {
         var absolute = tree.Entries.Where(entry => entry.Target is ['/', ..]).Select(entry => entry.Name);
         const string Decide = $"To ship one, add the line !NAME to {IgnoreRule.FileName}. The line NAME leaves it out silently.";
-        Tell(context, $"Left out of {label}", tree.Private, Decide);
-        Tell(context, $"Left out of {label}", tree.Special, "Sockets, pipes and devices cannot be shipped.");
-        Tell(context, $"Absolute links in {label}", [.. absolute], "Their targets must exist on each machine.");
-        const string Advice = $"To leave one out, name it in {IgnoreRule.FileName}, and {AsSecret}. !NAME there confirms the upload.";
-        Tell(context, $"WARNING: only its owner may read this in {label}, but {Exposed}", tree.OwnerOnly, Advice, MostPrivateNamed);
+        Tell(context, $"left out of {label}", tree.Private, Decide);
+        Tell(context, $"left out of {label}", tree.Special, "Sockets, pipes and devices cannot be shipped.");
+        Tell(context, $"absolute links in {label}", [.. absolute], "Their targets must exist on each machine.");
         const string Respell = "git may have them composed, which gives another upload: deploy from a new clone on APFS. "
             + $"If that has them too, confirm them with !NAME in {IgnoreRule.FileName}.";
-        Tell(context, $"WARNING: decomposed names in {label}", tree.Decomposed, Respell);
+        Tell(context, $"decomposed names in {label}", tree.Decomposed, Respell);
 
         var packer = new Packer(tree, cancel);
         using var step = context.Progress?.Begin(() => Describe($"Packing {label}", packer.BytesRead, tree.Bytes));
         var parcel = OfWritten(label, packer.WriteTo, context);
         const string Rebuild = $"Build or install it for Linux, such as in a container, or name it in {IgnoreRule.FileName}.";
-        Tell(context, $"WARNING: this in {label} is {ForMac}", packer.MacPrograms, Rebuild);
+        Tell(context, $"this in {label} is {ForMac}", packer.MacPrograms, Rebuild);
         return parcel;
     }
 
@@ -129,12 +117,12 @@ public sealed class Parcel(string label, string sum, FileStream? content) : IDis
 
     public void Dispose() => content?.Dispose();
 
-    private static void Tell(AppletContext context, string what, List<string> names, string advice, int most = MostNamed)
+    private static void Tell(AppletContext context, string what, List<string> names, string advice)
     {
         if (names.Count > 0)
         {
-            string more = names.Count > most ? $" and {names.Count - most} more" : "";
-            context.Error.WriteLine($"{what}: {string.Join(", ", names.Take(most))}{more}. {advice}");
+            string more = names.Count > MostNamed ? $" and {names.Count - MostNamed} more" : "";
+            context.Error.Note($"{what}: {string.Join(", ", names.Take(MostNamed))}{more}. {advice}");
         }
     }
 

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;
 
@@ -26,6 +27,30 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
 
     /// <inheritdoc cref="PackedPaths.Pack(UnitFile, string, CancellationToken)"/>
     public UnitFile Pack(UnitFile file, string directory, CancellationToken cancel) => _paths.Pack(file, directory, cancel);
+
+    /// <summary>
+    /// Refuses the harms of changed and new files, before anything is built or uploaded. Returns notes about those of the other files,
+    /// because the command adds nothing to them.
+    /// </summary>
+    /// <exception cref="FleetApiException">A file is refused, the fleetd is too old for it, or a path cannot be packed.</exception>
+    public async Task<string[]> RefuseNewHarmsAsync(List<LocalUnit> units, CancellationToken cancel)
+    {
+        foreach (var unit in units)
+        {
+            await Fleetd.RequireAsync(unit.File, cancel);
+        }
+
+        var harmful = units.ConvertAll(unit => _paths.Judge(unit, cancel)).FindAll(unit => unit.Harms.Length > 0);
+        if (harmful.Count == 0)
+        {
+            return [];
+        }
+
+        var stored = await api.ListUnitsAsync(cancel);
+        Harm.RefuseAny(harmful.Where(unit => !StoredFiles.IsUnchanged(unit, stored)).SelectMany(unit => unit.Harms));
+        var known = harmful.SelectMany(unit => unit.Harms).Select(harm => harm.Text).Distinct();
+        return [.. known, "the cluster has these files already, so only their next change is refused for that"];
+    }
 
     /// <summary>Returns the file as the registry will have it, with checksums for its paths and its image. It uploads nothing.</summary>
     /// <exception cref="FleetApiException">The fleetd is too old for the file, or a path or the image cannot be packed.</exception>

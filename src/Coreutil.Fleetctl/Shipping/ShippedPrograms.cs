@@ -6,7 +6,8 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleetctl.Shipping;
 
 /// <param name="IsRefusal">False if the unit may still start.</param>
-internal sealed record ProgramProblem(string Text, bool IsRefusal);
+/// <param name="IsHarm">The unit starts, and its command fails unnoticed at a later time.</param>
+internal sealed record ProgramProblem(string Text, bool IsRefusal, bool IsHarm = false);
 
 /// <summary>Finds the commands of a unit whose program in the upload cannot run, before a deployment stops the old version.</summary>
 /// <param name="project">The directory of the unit file.</param>
@@ -30,9 +31,11 @@ internal sealed class ShippedPrograms(ShippedFiles files, string project)
             {
                 if (FindProblem(command.Path) is { } problem)
                 {
-                    bool failsStart = _startSettings.Contains(setting) && !command.IsFailureIgnored && !mayChange && !mayBeSkipped;
+                    bool fails = problem.IsRefusal && !command.IsFailureIgnored && !mayChange;
+                    bool isOfStart = _startSettings.Contains(setting);
                     string name = Path.GetRelativePath(ShippedFiles.Root, command.Path);
-                    yield return new($"the program {name} of {setting}= {problem.Text}", problem.IsRefusal && failsStart);
+                    string text = $"the program {name} of {setting}= {problem.Text}";
+                    yield return new(text, IsRefusal: fails && isOfStart && !mayBeSkipped, IsHarm: fails && !isOfStart);
                 }
 
                 mayChange |= command.IsPrivileged || command.Words.Skip(1).Any(word => MayRepair(command.Path, word));

@@ -1,6 +1,5 @@
 using System.Formats.Tar;
 using System.Text;
-using System.Text.RegularExpressions;
 using Coreutil.Core.Files;
 using Coreutil.Core.Portable;
 using Coreutil.Fleet.Jobs;
@@ -13,7 +12,7 @@ namespace Coreutil.Fleetctl.Shipping;
 public sealed record SourceEntry(string Name, TarEntryType Type, long Length = 0, bool IsExecutable = false, string? Target = null);
 
 /// <summary>What a directory ships, in a fixed order. It reads no content, so a refusal comes quickly.</summary>
-public sealed partial class SourceTree
+public sealed class SourceTree
 {
     private const string LeaveOut = $"name what the unit does not need in {IgnoreRule.FileName}";
 
@@ -25,7 +24,7 @@ public sealed partial class SourceTree
     public SourceTree(string root, string unitDirectory, CancellationToken cancel)
     {
         (Root, _cancel) = (root, cancel);
-        AddDirectory(prefix: "", RulesAbove(root, $"{unitDirectory.TrimEnd('/')}/"));
+        AddDirectory(prefix: "", IgnoreRule.ReadAbove(root, unitDirectory));
         if (Entries.TrueForAll(entry => entry.Type == TarEntryType.Directory))
         {
             throw new IOException($"{root} has no file to ship: build the program, or check {IgnoreRule.FileName}");
@@ -39,8 +38,8 @@ public sealed partial class SourceTree
     /// <summary>The entries that stay behind although no rule of the user says so, because they often hold secrets.</summary>
     public List<string> Private { get; } = [];
 
-    /// <summary>The shipped entries that only their owner may read, unless a rule asks for them.</summary>
-    public List<string> OwnerOnly { get; } = [];
+    /// <summary>The shipped entries that are private keys, or that only their owner may read, unless a rule asks for them.</summary>
+    public List<string> Exposed { get; } = [];
 
     /// <summary>The sockets, pipes and devices, which stay behind.</summary>
     public List<string> Special { get; } = [];
@@ -49,16 +48,6 @@ public sealed partial class SourceTree
     public List<string> Decomposed { get; } = [];
 
     public long Bytes { get; private set; }
-
-    /// <summary>True for the names of files and directories that often hold secrets.</summary>
-    public static bool IsPrivate(string name) => PrivateName().IsMatch(name);
-
-    public static bool IsOwnerOnly(UnixFileMode mode) => (mode & (UnixFileMode.GroupRead | UnixFileMode.OtherRead)) == 0;
-
-    private static IgnoreRule[] RulesAbove(string directory, string top) =>
-        directory.StartsWith(top, StringComparison.Ordinal) && Path.GetDirectoryName(directory) is { } parent
-            ? [.. RulesAbove(parent, top), .. IgnoreRule.ReadIn(parent)]
-            : [];
 
     private static bool LeadsOut(string link, string target)
     {
@@ -74,10 +63,6 @@ public sealed partial class SourceTree
 
         return false;
     }
-
-    // Editors keep their copies as #NAME#, .NAME.swp and NAME~.
-    [GeneratedRegex(@"^\.git$|^[.#]*\.env|\.env([#~]|\.sw.)?$")]
-    private static partial Regex PrivateName();
 
     private void AddDirectory(string prefix, IgnoreRule[] inherited)
     {
@@ -100,7 +85,7 @@ public sealed partial class SourceTree
                 continue;
             }
 
-            if (rule is null && IsPrivate(found.Name))
+            if (rule is null && PrivateFiles.HasPrivateName(found.Name))
             {
                 Private.Add(name);
                 continue;
@@ -111,10 +96,11 @@ public sealed partial class SourceTree
                 Decomposed.Add(name);
             }
 
-            bool looksPrivate = rule is null && found is { Exists: true, LinkTarget: null } && IsOwnerOnly(found.UnixFileMode);
+            bool isUndecided = rule is null && found is { Exists: true, LinkTarget: null };
+            bool looksPrivate = isUndecided && (PrivateFiles.IsOwnerOnly(found.UnixFileMode) || PrivateFiles.IsKey(found));
             if (looksPrivate && (isDirectory || FileKinds.Of(found.FullName) == FileKind.Regular))
             {
-                OwnerOnly.Add(isDirectory ? $"{name}/" : name);
+                Exposed.Add(isDirectory ? $"{name}/" : name);
             }
 
             if (isDirectory)

@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Ssh;
 
@@ -40,13 +41,13 @@ internal sealed class TunnelChoice(SshClient ssh, AppletContext context, double 
                 }
 
                 string reason = failure is OperationCanceledException ? "it has not answered in time" : failure.Message;
-                await context.Error.WriteLineAsync($"WARNING: skipping {host.Tunnel}: {reason}".AsMemory(), cancel);
+                context.Error.Note($"skipping {host.Tunnel}: {reason}");
             }
         }
 
         // Without a quorum, a fleetd still tells what is wrong, and serves its own units.
         ssh.Choose(withoutQuorum ?? throw new SshException("no host of --tunnel answers: see the reasons above"));
-        await context.Error.WriteLineAsync($"WARNING: no host has a quorum, so fleetctl uses {ssh.Settings.Tunnel}".AsMemory(), cancel);
+        context.Error.Note($"no host has a quorum, so fleetctl uses {ssh.Settings.Tunnel}");
         return await connect();
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.RegularExpressions;
 using Coreutil.Core.Linux;
 using Coreutil.Units.Files;
 
@@ -7,7 +8,7 @@ namespace Coreutil.Supervisor.Loading;
 /// <summary>A problem in a unit file, or a setting that does not do what it seems to do.</summary>
 public sealed record UnitProblem(int Line, int Column, string What)
 {
-    /// <summary>The unit runs all the same, so the file passes a verification.</summary>
+    /// <summary>The line does no known harm, so only <c>--strict</c> refuses it.</summary>
     public bool IsAdvice { get; init; }
 
     /// <summary>Advice about a line that may be meant as it is, so even a strict verification accepts it.</summary>
@@ -23,7 +24,7 @@ public sealed record UnitProblem(int Line, int Column, string What)
 }
 
 /// <summary>Reads a unit file as systemd would, and reports the problems of each line.</summary>
-public sealed class UnitVerifier(SpecifierContext specifiers)
+public sealed partial class UnitVerifier(SpecifierContext specifiers)
 {
     /// <summary>Stands for a directory that fleet fills before the start, so the programs in it cannot be checked.</summary>
     public const string FetchDirectory = "/fetched";
@@ -43,6 +44,8 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
             problems.Add(new(1, 1, $"{refusal}: fleet takes no such unit"));
         }
 
+        // Other machines run only the instances of a template, so its %i is never empty.
+        name = IsForOtherMachines && UnitName.IsTemplate(name) ? $"{UnitName.Prefix(name)}@10.{UnitName.Suffix(name)}" : name;
         problems.AddRange(TypedUnitFile.FindRemarks(text).Select(remark => new UnitProblem(remark.Line, remark.Column, remark.What)));
         var parsed = TypedUnitFile.Parse(text);
 
@@ -60,6 +63,7 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
         {
             problems.AddRange(Problems(name, placed.Option).Select(what => new UnitProblem(placed.Line, placed.Column, what)
             {
+                IsAdvice = IsForOtherMachines && IsHarmless(name, placed.Option),
                 IsUnknown = KnownSettings.Problem(placed.Option) is not null,
                 IsLenientCalendar = placed.Option.Name == "OnCalendar"
                     && _rules.FaultsOf(name, placed.Option).Any(fault => fault.Effect == FaultEffect.Kept),
@@ -70,7 +74,7 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
         foreach (var stray in strays)
         {
             string what = $"[{stray.Option.Section}] has no effect in a .{UnitName.Suffix(name)} file: give it a file of its own";
-            problems.Add(new(stray.Line, stray.Column, what) { IsAdvice = true });
+            problems.Add(new(stray.Line, stray.Column, what) { IsAdvice = !IsForOtherMachines });
         }
 
         // A problem of the whole section is reported at its first line. Problems of single lines are reported above.
@@ -101,6 +105,29 @@ public sealed class UnitVerifier(SpecifierContext specifiers)
 
     private static bool HasOneThatBeginsWith(SortedSet<string> texts, string beginning) =>
             texts.GetViewBetween(beginning, beginning + char.MaxValue).Min is not null;
+
+    /// <summary>True for a name that may be of a newer systemd, and for a form that systemd carries out all the same.</summary>
+    private bool IsHarmless(string unit, UnitOption option)
+    {
+        if (KnownSettings.Problem(option) is not null)
+        {
+            return KnownSettings.HasSection(option.Section) && !KnownSettings.Resembles(option.Name);
+        }
+
+        // systemd ignores a calendar that unitd keeps.
+        return option.Name != "OnCalendar"
+            && _rules.FaultsOf(unit, option).Any()
+            && _rules.FaultsOf(unit, WithoutQuotes(option)).All(fault => fault.Effect == FaultEffect.Kept);
+    }
+
+    /// <summary>Unlike unitd, systemd takes quotes in its lists of paths, URLs and variables. A blank in them joins one word.</summary>
+    private static UnitOption WithoutQuotes(UnitOption option) =>
+        QuotedList().IsMatch(option.Name) && UnitWords.Split(option.Value) is { } words
+            ? option with { Value = string.Join(' ', words.Select(word => word.Text.Replace(' ', '_'))) }
+            : option;
+
+    [GeneratedRegex(@"(Paths|Directories)\z|\A(Documentation|RequiresMountsFor|Symlinks|PassEnvironment|UnsetEnvironment)\z")]
+    private static partial Regex QuotedList();
 
     private UnitDefinition Load(string name, string path, string text) => new UnitDefinitionLoader(specifiers).Load(name, new UnitSources(path, text, [], [], []));
 

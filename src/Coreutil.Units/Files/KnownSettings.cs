@@ -116,6 +116,7 @@ public static class KnownSettings
         PrivateUsers=full PrivateUsers=managed ProtectHostname=private ProtectControlGroups=private ProtectControlGroups=strict
         """, LaterCommands, LaterLists, LaterWithEscapes, LaterActions());
 
+    private static readonly FrozenSet<string> _names = Words([.. _sections.Values.SelectMany(names => names), .. _later]);
     private static readonly FrozenSet<string> _lists = Words(UnitLists, InstallLists, ServiceLists, SocketLists, ExecLists, LaterLists);
     private static readonly FrozenSet<string> _commands = Words(ServiceCommands, SocketCommands, LaterCommands);
     private static readonly FrozenSet<string> _withEscapes = Words(ExecWithEscapes, LaterWithEscapes);
@@ -175,6 +176,9 @@ public static class KnownSettings
     /// <summary>Returns the usual section that has this setting, or null.</summary>
     public static string? HomeOf(string name) =>
         ((string[])["Service", "Unit", "Install"]).FirstOrDefault(section => _sections[section].Contains(name));
+
+    /// <summary>True if any section has this name, or a similar one.</summary>
+    public static bool Resembles(string name) => Spelling.Nearest(name, _names) is not null;
 
     /// <summary>Suggests a correction for an unknown setting.</summary>
     public static string Advise(UnitOption option)

@@ -30,7 +30,7 @@ public sealed class ContainerUnitTests
 
     private const string Files = $$"""
         set -e
-        mkdir /app; cd /app; echo shipped >'my conf'; printf 'FROM_FILE=yes\r\n' >plain.vars
+        mkdir /app; cd /app; echo shipped >'my conf'; printf 'FROM_FILE=yes\r\n' >plain.vars; echo '!plain.vars' >.fleetignore
         fleetctl secret set odd </root/odd
         head -n 1 /root/odd | fleetctl secret set line
         echo ci:wrong | fleetctl secret set registry

@@ -6,7 +6,7 @@ namespace Coreutil.FunctionalTests.Failover;
 /// <summary>examples/address/hook with a mock of a provider.</summary>
 public sealed class AddressHookTests
 {
-    private const string DeployHook = "fleetctl deploy --strict --app address examples/address/hook";
+    private const string DeployHook = "fleetctl deploy --app address examples/address/hook";
     private const string StartProvider = """
         echo 'server { listen 8080; root /tmp; dav_methods PUT; if ($http_authorization != "Bearer right") { return 401; } }' \
             >/etc/nginx/conf.d/provider.conf

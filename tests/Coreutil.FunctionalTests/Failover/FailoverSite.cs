@@ -16,7 +16,7 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
 {
     public const string Guide = "docs/guides/failover.md";
     public const string Url = "https://feeds.example.com";
-    public const string Deploy = "fleetctl deploy --strict --set-file examples/postgres/postgres.values examples/postgres";
+    public const string Deploy = "fleetctl deploy --set-file examples/postgres/postgres.values examples/postgres";
     public const string Address = "192.0.2.100";
 
     private readonly CancellationTokenSource _end = new();

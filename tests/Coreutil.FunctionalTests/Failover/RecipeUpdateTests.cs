@@ -5,7 +5,7 @@ namespace Coreutil.FunctionalTests.Failover;
 /// <summary>Changes of a running database of examples/postgres: its recipe, its settings, its databases and its major version.</summary>
 public sealed class RecipeUpdateTests
 {
-    private const string DeployOld = "fleetctl deploy --strict --app pg --set-file old.values examples/postgres";
+    private const string DeployOld = "fleetctl deploy --app pg --set-file old.values examples/postgres";
 
     [Fact]
     public async Task A_database_of_0_6_takes_the_new_recipe_then_pgBackRest_other_settings_and_more_databases()
@@ -61,7 +61,7 @@ public sealed class RecipeUpdateTests
         await site.Laptop.TypeAsync($"""
             {Upgrade}
             sed -i 's/pg-\(db\|password\|login\)/pg17-\1/; s/15433/15434/' feeds/*
-            fleetctl deploy --strict --app feeds feeds
+            fleetctl deploy --app feeds feeds
             """);
         Report($"major upgrade: {await site.MeasurePauseAsync(begun):0.0} s");
         await site.Laptop.FailsAsync(Upgrade, "has tables already");

@@ -15,7 +15,8 @@ public sealed class ServiceTests
         Announce=/services/app/%i
         UNIT
         printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false\n[X-Fleet]\nGlobal=true\n' >db.service
-        printf '[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nType=oneshot\nExecStart=/bin/true\n' >migrate.service
+        printf '[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nType=oneshot\nExecStart=/bin/true\n[X-Fleet]\nOnce=false\n' \
+          >migrate.service
         install -D -t /etc/confd/templates /examples/announce/app.tmpl
         install -D -t /etc/confd/conf.d /examples/announce/app.toml
         echo 'proxy_next_upstream off;' >/etc/nginx/conf.d/strict.conf

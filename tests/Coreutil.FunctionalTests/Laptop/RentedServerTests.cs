@@ -78,7 +78,7 @@ public sealed class RentedServerTests
         await FollowAsync(Production, "fleetctl secret set");
         await FollowAsync(Production, "fleetctl setup");
         await site.TypeAsync("sed -i s,Route=http:,Route=https:, hello/web@.service");
-        await FollowAsync(Production, "fleetctl deploy --strict --app hello");
+        await FollowAsync(Production, "fleetctl deploy --app hello");
         await FollowAsync(Production, "fleetctl alerts enable");
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{typed.Count} commands:\n{string.Join('\n', typed)}");

@@ -6,7 +6,7 @@ namespace Coreutil.FunctionalTests.Routes;
 public sealed class PlannedStopTests : IAsyncDisposable
 {
     private const string LongRunOnly = "./build.sh soak --target visitors runs this test";
-    private const string Deploy = "fleetctl deploy --strict --wait 2s --app shop .";
+    private const string Deploy = "fleetctl deploy --wait 2s --app shop .";
 
     private readonly RouteSite _site = new();
 

@@ -13,7 +13,7 @@ public sealed class HostShippingTests(ITestOutputHelper output)
         echo {{version}} >app/version
         head -c 3M /dev/urandom >app/data
         printf '#!/bin/sh\ncat $FETCH_DIRECTORY/version >$RUNTIME_DIRECTORY/version\nexec sleep 1000\n' >app/web
-        chmod 700 app/web
+        chmod 700 app/web; echo '!web' >app/.fleetignore
         printf '[Service]\nDynamicUser=yes\nRuntimeDirectory=web\nExecStart=${FETCH_DIRECTORY}/web\n' >web.service
         printf '[X-Fleet]\nFetch=./app\n{{rule}}\n' >>web.service
         fleetctl deploy --wait 0s . 2>&1

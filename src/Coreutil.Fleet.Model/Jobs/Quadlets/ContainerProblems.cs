@@ -5,7 +5,7 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Jobs.Quadlets;
 
 /// <param name="Option">The index of the option in its file.</param>
-/// <param name="IsRefusal">False for a warning.</param>
+/// <param name="IsRefusal">False if the cluster takes the line, so that only fleetctl refuses it in a changed file.</param>
 public sealed record ContainerProblem(int Option, string What, bool IsRefusal);
 
 /// <summary>Finds the lines of a container's unit that fleet refuses, or that do not mean what they seem to.</summary>
@@ -131,8 +131,6 @@ internal static partial class ContainerProblems
     {
         { Value: "" } => null,
         { Section: ContainerSection.Stored, Name: "AutoUpdate" } => "has no effect, because only a deployment changes the image",
-        { Section: ContainerSection.Stored, Name: "EnvironmentFile" } when !ContainerVolume.IsMachinePath(option.Value.TrimStart('"')) =>
-            "is uploaded, and each user of the machines can read it: keep passwords in CredentialEnvironmentFile= of [X-Fleet]",
         { Section: ContainerSection.Stored, Name: not ("HealthCmd" or "Exec" or "Entrypoint") } when Comment().IsMatch(option.Value) =>
             "has a # that becomes a part of the value: put a comment on a line of its own",
         { Section: ContainerSection.Stored } when TimeFormat().IsMatch(option.Value) =>

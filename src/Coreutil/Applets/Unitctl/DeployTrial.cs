@@ -26,12 +26,15 @@ internal static class DeployTrial
             }
         }
 
-        await AdmissionCheck.WarnAsync(context, [.. DeployWarnings.Find(units, app, stored: [])]);
+        var remarks = new DeployRemarks(units, app, stored: []);
+        context.Error.Note(remarks.Notes);
         using var paths = new PackedPaths(context);
+        units = remarks.AddHarms().ConvertAll(unit => paths.Judge(unit, cancel));
+        Harm.RefuseAny(units.SelectMany(unit => unit.Harms));
         var files = new Dictionary<string, StoredUnit>(StringComparer.Ordinal);
         foreach (var unit in units)
         {
-            var stored = Store(unit.Name, paths.PackToRun(unit.Name, unit.File, UnitSource.DirectoryOf(unit.Path), cancel));
+            var stored = Store(unit.Name, unit.File);
             if (!files.TryAdd(unit.Name, stored) && files[unit.Name] != stored)
             {
                 throw new FleetApiException($"{unit.Name} is given twice, with different contents");

@@ -25,12 +25,12 @@ public sealed class ShellSyntaxTests
     [InlineData("`date`", "`date`")]
     [InlineData("~/a", "~/a")]
     [InlineData("/tmp/*.pid", "/tmp/*.pid")]
-    public void Syntax_of_a_shell_gets_a_note_that_strict_accepts(string arguments, string word)
+    public void Syntax_of_a_shell_is_refused(string arguments, string word)
     {
         var note = Assert.Single(Find("a.service", $"[Service]\nExecStart=/bin/echo {arguments}\n"));
 
         Assert.StartsWith($"2:1: ExecStart= passes {word} to the program as it is", note.ToString(), StringComparison.Ordinal);
-        Assert.False(UnitFileProblems.Fails(note, isStrict: true));
+        Assert.True(UnitFileProblems.Fails(note, isStrict: false));
     }
 
     [Theory]
@@ -52,7 +52,7 @@ public sealed class ShellSyntaxTests
 
     [Fact]
     public void The_command_of_a_container_gets_the_note_too() =>
-        Assert.Contains(Find("a.container", "[Container]\nImage=docker.io/a/b:1\nExec=a | b\n"), note => note is { Line: 3, IsNote: true });
+        Assert.Equal(3, Assert.Single(Find("a.container", "[Container]\nImage=docker.io/a/b:1\nExec=a | b\n")).Line);
 
     [Fact]
     public void No_example_gets_a_note()

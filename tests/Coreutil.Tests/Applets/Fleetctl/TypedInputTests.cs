@@ -61,11 +61,11 @@ public sealed class TypedInputTests : IDisposable
     }
 
     [Theory]
-    [InlineData("[X-Fleet]\nConflicts=a", 0, NoMatch)]
+    [InlineData("[X-Fleet]\nConflicts=a", 1, NoMatch)]
     [InlineData("[X-Fleet]\nTeam=web", 0, "unknown setting Team=")]
     [InlineData("# café", 0, "not UTF-8")]
     [InlineData("[X-Fleet]\nGlobal=true\nMachineOf=a.service", 1, "fleet refuses the unit")]
-    public async Task Unitctl_verify_only_warns_if_the_unit_runs(string lines, int code, string message)
+    public async Task Unitctl_verify_passes_only_a_harmless_mistake(string lines, int code, string message)
     {
         await File.WriteAllTextAsync(UnitPath, $"[Service]\nExecStart=/bin/true\n{lines}\n", Encoding.Latin1, Cancel);
 

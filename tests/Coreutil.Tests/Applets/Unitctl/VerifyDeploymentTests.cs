@@ -17,16 +17,17 @@ public sealed class VerifyDeploymentTests : IDisposable
 
     [Theory]
     [InlineData("a@", "Instances=two", 1, "Instances=two is not a number")]
-    [InlineData("a", "Instances=@N@", 1, "shop-a.service: Instances= needs a template")]
+    [InlineData("a", "Instances=@N@", 1, "a.service:6: Instances= has no effect on a unit that is no template")]
     [InlineData("a", "Memory=@SIZE@", 1, "a.service:6: @SIZE@ is not set")]
     [InlineData("a", "Fetch=./missing", 1, "cannot ship ./missing")]
     [InlineData("a", Routed, 1, "a.test")]
     [InlineData("shop-b", "", 1, "shop-b.service is given twice")]
     [InlineData("a@", "", 0, "has no instance, so nothing runs")]
-    [InlineData("a", "[Service]\nType=oneshot", 0, "shop-a.service has Type=oneshot")]
+    [InlineData("a", "[Service]\nType=oneshot", 1, "a.service has Type=oneshot")]
+    [InlineData("a", "Bakup=vault", 1, "did you mean Backup=?")]
     public async Task A_directory_gets_the_answer_of_a_deployment(string unit, string settings, int code, string words)
     {
-        string arguments = $"--app shop --set N=2 {_fleet.Folder((unit, Text("a", settings)), ("b", Text("b", Routed)))}";
+        string arguments = $"--app shop --set N=2 {_fleet.Folder((unit, Text("a", settings)), ("b", Text("b@N@", Routed)))}";
 
         var (exit, output, error) = await ProgramRun.OfAsync($"unitctl verify {arguments}");
 
@@ -72,10 +73,9 @@ public sealed class VerifyDeploymentTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Surg=true")]
-    [InlineData("Instances=2")]
+    [InlineData("Colour=red")]
     [InlineData("Port=auto\nRoute=http://a.test\nRouteCertificate=pem")]
-    public async Task A_line_without_effect_fails_only_a_strict_verification(string line)
+    public async Task A_harmless_line_without_effect_fails_only_a_strict_verification(string line)
     {
         string file = _fleet.Files(("a", Text("sh", line)));
 
@@ -84,6 +84,12 @@ public sealed class VerifyDeploymentTests : IDisposable
 
         Assert.Equal((0, 1), (lenient, strict));
     }
+
+    [Theory]
+    [InlineData("Surg=true")]
+    [InlineData("Instances=2")]
+    public async Task A_harmful_line_fails_each_verification(string line) =>
+        Assert.Equal(1, (await ProgramRun.OfAsync($"unitctl verify {_fleet.Files(("a", Text("sh", line)))}")).Code);
 
     [Fact]
     public async Task What_a_cluster_may_have_is_no_error()
@@ -95,7 +101,7 @@ public sealed class VerifyDeploymentTests : IDisposable
 
     [Theory]
     [InlineData(Routed)]
-    [InlineData("Instances=@N@")]
+    [InlineData("[Service]\nType=oneshot")]
     public async Task Plain_files_that_a_release_has_passed_get_only_a_warning(string settings)
     {
         string files = _fleet.Files(("a", Text("sh", settings)), ("b", Text("sh", Routed)));

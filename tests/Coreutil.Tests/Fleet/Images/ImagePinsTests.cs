@@ -68,7 +68,7 @@ public sealed class ImagePinsTests : IAsyncLifetime
         var file = await _pins.PinAsync(Unit, Stored(""), Cancel);
 
         Assert.False(file.HasSection(PinnedImage.Section));
-        Assert.Matches("^WARNING: .* is not pinned", _warnings.ToString());
+        Assert.Matches("^Note: .* is not pinned", _warnings.ToString());
     }
 
     [Fact]

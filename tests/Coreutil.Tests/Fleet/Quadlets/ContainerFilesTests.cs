@@ -52,11 +52,11 @@ public sealed class ContainerFilesTests : IDisposable
     [Theory]
     [InlineData("Volume=data:/data   # uploads", "Volume= has a # that becomes a part of the value")]
     [InlineData("Environment=FORMAT=%Y-%m-%d", "Environment= has a format")]
-    public void A_line_that_means_something_else_gets_a_warning(string line, string warning)
+    public void A_line_that_means_something_else_is_refused(string line, string reason)
     {
         Write("web", line);
 
-        _fleet.Type(Plan).Says(warning);
+        _fleet.Expect(1, Plan).Says(reason);
     }
 
     [Theory]

@@ -74,11 +74,10 @@ public sealed class ContainerKeysTests
 
     [Theory]
     [InlineData("AutoUpdate=registry", "has no effect")]
-    [InlineData("EnvironmentFile=./settings", "each user of the machines can read it")]
     [InlineData("[Service]\nMemoryMax=1G", "does not reach a container")]
     [InlineData("[Service]\nCPUQuota=50%", "does not reach a container")]
     [InlineData("Exec=date +%s", "has a format")]
-    public void A_line_with_a_surprising_effect_gets_only_a_warning(string lines, string reason)
+    public void A_line_with_a_surprising_effect_is_named_but_can_be_stored(string lines, string reason)
     {
         var problem = Assert.Single(ProblemsOf(lines));
 

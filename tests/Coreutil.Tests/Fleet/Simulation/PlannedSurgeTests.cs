@@ -107,13 +107,12 @@ public sealed class PlannedSurgeTests : IDisposable
     [InlineData("Surg=true", "did you mean Surge=")]
     [InlineData("[Timer]\nOnCalendar=daily", "[Timer] has no effect in a .service file")]
     [InlineData("Port=auto\nRoute=http://a.test\nRouteHeader=X-A: b \\\nSurge=true", "Surge= has no effect")]
-    public void A_line_without_effect_fails_only_a_strict_deployment(string line, string message)
+    public void A_line_without_effect_fails_a_deployment(string line, string message)
     {
         string file = _fleet.Write("w.service", Text("v1", line));
-        _fleet.Expect(1, $"deploy --strict {file}").Says(message);
+        _fleet.Expect(1, $"deploy {file}").Says(message);
         Assert.Empty(_fleet.Registry.Jobs);
 
-        _fleet.Type($"deploy {file}");
-        _fleet.Type($"deploy --strict {_fleet.Write("w.service", Text("v1", Surge))}");
+        _fleet.Type($"deploy {_fleet.Write("w.service", Text("v1", Surge))}");
     }
 }

@@ -44,8 +44,8 @@ internal static partial class VerifyCommand
                 string? name = app.Read(parsed) ?? (paths.Any(HasOnlyContainers) ? AnyApp : null);
                 var loader = values.CreateLoader(parsed, name, session.Context.Out, parsed.GetValue(isStrict));
                 loader.ReadText = name is null ? ReadForAnyApp : null;
-                await DeployTrial.RunAsync(session.Context, await loader.LoadAllAsync(paths, cancel), name, cancel);
-                return !loader.HasErrors;
+                await DeployTrial.RunAsync(session.Context, loader.LoadAll(paths), name, cancel);
+                return true;
             }
             catch (FleetApiException refused)
             {

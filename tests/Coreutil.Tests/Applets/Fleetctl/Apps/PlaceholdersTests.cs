@@ -85,15 +85,16 @@ public sealed class PlaceholdersTests
     [InlineData("A=1\nB=“x”", 2)]
     [InlineData("A=1\nB=2\nA='3'", 3)]
     [InlineData("A=1\nB='$A'\nC=\"\\$A\"\n#D=$A\nE=pa$word", null)]
-    public void A_value_that_seems_to_ask_for_more_gets_a_note(string text, int? line)
+    public void A_value_that_seems_to_ask_for_more_is_named(string text, int? line)
     {
         string path = Path.GetTempFileName();
         File.WriteAllText(path, text);
 
-        var notes = new Placeholders(null, [path], []).Warnings;
+        var values = new Placeholders(null, [path], []);
 
         File.Delete(path);
-        Assert.Equal(line is null ? [] : [$"{path}:{line}"], notes.Select(note => note.Split(": ")[0]));
+        var remarks = values.Harms.Select(harm => harm.Text).Concat(values.Notes);
+        Assert.Equal(line is null ? [] : [$"{path}:{line}"], remarks.Select(remark => remark.Split(": ")[0]));
     }
 
     [Theory]

@@ -16,49 +16,47 @@ public sealed class UnitLoaderTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
-    [InlineData("web.service.d/more.conf", "fleet has no drop-ins")]
-    [InlineData("more/db.service", "no units in subdirectories")]
-    [InlineData("db.pod", "does not read this type")]
-    [InlineData("db.volume", "add --app NAME")]
-    public async Task A_file_that_is_not_deployed_is_named(string path, string reason)
+    [InlineData("web.service.d/more.conf", "fleet has no drop-ins", true)]
+    [InlineData("db.pod", "does not read this type", true)]
+    [InlineData("db.container", "add --app NAME", true)]
+    [InlineData("db.servcie", "does not end with a unit type", true)]
+    [InlineData("more/db.service", "no units in subdirectories", false)]
+    [InlineData("db.volume", "add --app NAME", false)]
+    [InlineData("web.container", "add --app NAME", false)]
+    [InlineData("web.service~", "does not end with a unit type", false)]
+    [InlineData("web.service.orig", "does not end with a unit type", false)]
+    [InlineData(".db.pod", "begins with a dot", false)]
+    public void A_file_that_is_not_deployed_is_a_harm_or_a_note(string path, string reason, bool isHarm)
     {
         Write("web.service", Service);
         Write(path, Service);
 
-        Assert.Equal("web.service", Assert.Single(await LoadAsync(_directory)).Name);
+        var unit = Assert.Single(Load(_directory));
 
-        _screen.Error.Says(reason);
+        Assert.Equal(("web.service", isHarm ? 1 : 0), (unit.Name, unit.Harms.Length));
+        (isHarm ? unit.Harms[0].Text : _screen.Error).Says(reason);
     }
 
     [Fact]
-    public async Task A_broken_link_that_is_no_unit_does_no_harm()
+    public void A_broken_link_that_is_no_unit_does_no_harm()
     {
         Write("web.service", Service);
         File.CreateSymbolicLink($"{_directory}/current", "gone");
 
-        Assert.Single(await LoadAsync(_directory));
+        Assert.Single(Load(_directory));
     }
 
     [Theory]
     [InlineData("empty", "has no unit files")]
     [InlineData("typo.service", "no such file")]
     [InlineData("broken", "failed getting Unit(db.service)")]
-    public async Task A_missing_or_faulty_file_is_an_error(string path, string reason)
+    public void A_missing_or_faulty_file_is_an_error(string path, string reason)
     {
         Write("empty/README", "nothing");
         Write("broken/web.service", Service);
         Write("broken/db.service", "[Service\n");
 
-        (await Assert.ThrowsAsync<FleetApiException>(() => LoadAsync($"{_directory}/{path}"))).Message.Says(reason);
-    }
-
-    [Fact]
-    public async Task A_socket_that_needs_a_template_on_its_host_gets_a_warning()
-    {
-        Write("echo.socket", "[Socket]\nListenStream=7\nAccept=yes\n");
-        Write("echo@.service", Service);
-
-        Assert.Single(DeployWarnings.Find(await LoadAsync(_directory), app: null, stored: [])).Says("fleet loads no templates");
+        Assert.Throws<FleetApiException>(() => Load($"{_directory}/{path}")).Message.Says(reason);
     }
 
     [Fact]
@@ -69,15 +67,19 @@ public sealed class UnitLoaderTests : IDisposable
         Assert.Throws<FleetApiException>(() => new Placeholders(null, [$"{_directory}/values"], [])).Message.Says("is not UTF-8");
     }
 
-    [Fact]
-    public async Task A_value_that_loses_a_character_is_named()
+    [Theory]
+    [InlineData("NAME=René", "values:1: this line is not UTF-8", true)]
+    [InlineData("# René\nNAME=a", "values:1: this line is not UTF-8", false)]
+    [InlineData("A=a\nNAME=www.${A}", "values:2: the value names another variable", true)]
+    [InlineData("NAME=a\nNAME=b", "values:2: NAME is set again", false)]
+    public void Only_a_value_that_is_misread_is_a_harm(string text, string remark, bool isHarm)
     {
-        var cancel = TestContext.Current.CancellationToken;
-        await File.WriteAllTextAsync($"{_directory}/values", "NAME=René\n", Encoding.Latin1, cancel);
+        File.WriteAllText($"{_directory}/values", $"{text}\n", Encoding.Latin1);
 
-        await new UnitLoader(_screen.Context.Error, new(null, [$"{_directory}/values"], [])).LoadAllAsync([], cancel);
+        var values = new Placeholders(null, [$"{_directory}/values"], []);
 
-        _screen.Error.Says("values:1: this line is not UTF-8");
+        Assert.Equal(isHarm ? (1, 0) : (0, 1), (values.Harms.Count(), values.Notes.Count()));
+        (isHarm ? values.Harms.First().Text : values.Notes.First()).Says(remark);
     }
 
     [Theory]
@@ -85,26 +87,23 @@ public sealed class UnitLoaderTests : IDisposable
     [InlineData("web.service", $"{Service}Restart=sometimes\n[X-Fleet]\nConflict=db.service\n", true)]
     [InlineData("web.service", $"{Service}[X-Fleet]\nPort=many\n", true)]
     [InlineData("web.timer", "[Timer]\nOnCalendar=daily\nAccuracySec=soon\n[X-Fleet]\nOnce=true\n", true)]
-    public async Task An_invalid_line_stays_an_error_whatever_follows(string name, string text, bool hasErrors)
+    public void An_invalid_line_is_a_harm_of_only_its_own_file(string name, string text, bool isHarm)
     {
         Write(name, text);
         Write("zoo.service", Service);
-        var loader = new UnitLoader(_screen.Context.Error);
 
-        await loader.LoadAllAsync([_directory], TestContext.Current.CancellationToken);
-
-        Assert.Equal(hasErrors, loader.HasErrors);
+        Assert.Equal([isHarm, false], Load(_directory).Select(unit => unit.Harms.Length > 0));
     }
 
     [Fact]
-    public async Task Only_a_value_that_no_file_uses_is_named()
+    public void Only_a_value_that_no_file_uses_is_named()
     {
         Write("web.service", $"{Service}Nice=@USED@\n");
         var loader = new UnitLoader(_screen.Context.Error, new(null, [], ["USED=1", "TYPO=2"]));
 
-        await loader.LoadAllAsync([_directory], TestContext.Current.CancellationToken);
+        var harm = Assert.Single(Assert.Single(loader.LoadAll([_directory])).Harms);
 
-        Assert.Equal("WARNING: --set TYPO has no effect, because no file has @TYPO@\n", _screen.Error);
+        Assert.Equal("--set TYPO has no effect, because no file has @TYPO@", harm.Text);
     }
 
     private void Write(string name, string text)
@@ -114,6 +113,5 @@ public sealed class UnitLoaderTests : IDisposable
         File.WriteAllText(path, text);
     }
 
-    private Task<List<LocalUnit>> LoadAsync(string path) =>
-        new UnitLoader(_screen.Context.Error).LoadAllAsync([path], TestContext.Current.CancellationToken);
+    private List<LocalUnit> Load(string path) => new UnitLoader(_screen.Context.Error).LoadAll([path]);
 }

@@ -61,7 +61,7 @@ public sealed class BuildFileTests : IDisposable
     [InlineData("COPY . .", ".git\n!.env", "")]
     [InlineData("COPY src /src\nCOPY --from=first . .", "", "")]
     [InlineData("COPY src \\\n  .env /app/", "", "**/.env")]
-    public async Task A_build_warns_of_the_private_files_that_can_reach_its_image(string instructions, string ignored, string lines)
+    public async Task A_build_is_refused_if_private_files_can_reach_its_image(string instructions, string ignored, string lines)
     {
         Directory.CreateDirectory($"{_project}/.git");
         await File.WriteAllTextAsync($"{_project}/.env", "");
@@ -69,21 +69,36 @@ public sealed class BuildFileTests : IDisposable
         await File.WriteAllTextAsync($"{_project}/Dockerfile", $"FROM base\n{instructions}\n");
         await File.WriteAllTextAsync($"{_project}/.dockerignore", ignored);
 
-        await CheckAsync("File=../Dockerfile");
+        string refusal = await CheckAsync("File=../Dockerfile");
 
-        Assert.Equal(lines, string.Join(' ', _screen.Error.Split('\n').Where(line => line.StartsWith("**/", StringComparison.Ordinal))));
+        Assert.Equal(lines, string.Join(' ', refusal.Split('\n').Where(line => line.StartsWith("**/", StringComparison.Ordinal))));
     }
 
     [Theory]
-    [InlineData("SHA=${GIT_SHA}", true)]
-    [InlineData("SHA=$GIT_SHA", true)]
-    [InlineData("PRICE=$$five", false)]
-    public async Task A_build_warns_that_a_variable_in_an_argument_stays_text(string argument, bool warns)
+    [InlineData("id_ed25519", "**/id_ed25519")]
+    [InlineData("tls/site.pem", "!tls/site.pem")]
+    [InlineData("tls/site[1].key", @"!tls/site\[1].key")]
+    public async Task A_line_of_the_refusal_ends_it_for_a_private_key(string key, string line)
     {
-        await CheckAsync($"File=../Dockerfile\nBuildArg={argument}");
+        Directory.CreateDirectory($"{_project}/tls");
+        await File.WriteAllTextAsync($"{_project}/{key}", "-----BEGIN PRIVATE KEY-----\n");
+        await File.WriteAllTextAsync($"{_project}/tls/ca.pem", "-----BEGIN CERTIFICATE-----\n");
+        await File.WriteAllTextAsync($"{_project}/Dockerfile", "FROM base\nCOPY . /www\n");
 
-        Assert.Equal(warns, _screen.Error.Contains("stays text", StringComparison.Ordinal));
+        (await CheckAsync("File=../Dockerfile")).Says(line);
+
+        await File.WriteAllTextAsync($"{_project}/.dockerignore", line);
+        Assert.Empty(await CheckAsync("File=../Dockerfile"));
     }
+
+    [Theory]
+    [InlineData("SHA=${GIT_SHA}", "stays text")]
+    [InlineData("SHA=$GIT_SHA", "stays text")]
+    [InlineData("PRICE=$$five", "^$")]
+    [InlineData("UNSET", "would be built without UNSET")]
+    [InlineData("EMPTY", "^$")]
+    public async Task A_build_is_refused_if_an_argument_would_lack_its_value(string argument, string refusal) =>
+        Assert.Matches(refusal, await CheckAsync($"File=../Dockerfile\nBuildArg={argument}"));
 
     [Theory]
     [InlineData("**/fleet-secrets", true)]
@@ -96,7 +111,7 @@ public sealed class BuildFileTests : IDisposable
     {
         await File.WriteAllTextAsync($"{Directory.CreateDirectory($"{_project}/units/fleet-secrets")}/db.env", "");
         await File.WriteAllTextAsync($"{_project}/.dockerignore", ignored);
-        var file = await LoadAsync($"{Head}File=../Dockerfile\nBuildArg=UNSET");
+        var file = await LoadAsync($"{Head}File=../Dockerfile");
         var stopped = new EngineClient(ContainerEngine.Podman, ["false"]);
         var failing = new EngineClient(ContainerEngine.Docker, ["sh", "-c", "echo $0 $1; [ $0 != build ]"]);
 
@@ -107,7 +122,6 @@ public sealed class BuildFileTests : IDisposable
         });
 
         Assert.Equal(builds, _screen.Error.Contains("build --platform=linux/arm64", StringComparison.Ordinal));
-        Assert.Equal(builds, _screen.Error.Contains("is built without UNSET", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -126,7 +140,7 @@ public sealed class BuildFileTests : IDisposable
         Assert.Equal(
             "--tag=localhost/shop-web|--file=P/Dockerfile|--target=last|--build-arg=TEXT=5% $x @A@|--build-arg=NPM_TOKEN|"
             + "--secret=id=npm,src=../.npmrc|--network=host|P",
-            ArgumentsOf(await LoadAsync()));
+            ArgumentsOf(Load()));
         Assert.Equal(new(0, "", ""), await ProgramRun.OfAsync($"unitctl verify --strict {_project}/units"));
         string files = $"{_project}/units/web.build {_project}/units/web.container";
         Assert.Equal(new(0, "", ""), await ProgramRun.OfAsync($"unitctl verify {files}"));
@@ -134,22 +148,36 @@ public sealed class BuildFileTests : IDisposable
         (await ProgramRun.OfAsync($"unitctl verify {_project}/units/web.build")).Error.Says("is no unit: name the .container file");
     }
 
-    private async Task CheckAsync(string settings) => await ImageBuild.CheckAsync(
-        await LoadAsync(Head + settings), [new(ContainerEngine.Docker, ["true"])], cluster: null, _screen.Context, default);
+    /// <summary>Returns the refusal, or nothing.</summary>
+    private async Task<string> CheckAsync(string settings)
+    {
+        var file = await LoadAsync(Head + settings);
+        var context = _screen.Context with { Environment = _screen.Context.Environment.SetItem("EMPTY", "") };
+        try
+        {
+            await ImageBuild.CheckAsync(file, [new(ContainerEngine.Docker, ["true"])], cluster: null, context, default);
+            return "";
+        }
+        catch (FleetApiException refused)
+        {
+            return $"{refused.Message}\n{refused.Advice}";
+        }
+    }
 
     private string ArgumentsOf(BuildFile file) =>
         string.Join('|', file.FlagsFor(ContainerEngine.Docker).Append(file.Context)).Replace(_project, "P", StringComparison.Ordinal);
 
-    private Task<BuildFile> LoadAsync(string text)
+    private async Task<BuildFile> LoadAsync(string text)
     {
-        File.WriteAllText($"{_project}/units/web.container", "[Container]\nImage=web.build");
-        File.WriteAllText($"{_project}/units/web.build", text);
-        return LoadAsync();
+        await File.WriteAllTextAsync($"{_project}/units/web.container", "[Container]\nImage=web.build");
+        await File.WriteAllTextAsync($"{_project}/units/web.build", text);
+        return Load();
     }
 
-    private async Task<BuildFile> LoadAsync()
+    private BuildFile Load()
     {
-        var loader = new UnitLoader(_screen.Context.Error, new("shop", [], []), "shop") { IsStrict = true };
-        return (await loader.LoadAllAsync([$"{_project}/units"], CancellationToken.None))[0].Build!;
+        var units = new UnitLoader(_screen.Context.Error, new("shop", [], []), "shop") { IsStrict = true }.LoadAll([$"{_project}/units"]);
+        Assert.Empty(units[0].Harms);
+        return units[0].Build!;
     }
 }

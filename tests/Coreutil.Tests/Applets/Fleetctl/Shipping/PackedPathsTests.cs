@@ -119,19 +119,21 @@ public sealed class PackedPathsTests : IDisposable
     }
 
     [Theory]
-    [InlineData(UnixFileMode.None, @": 1, 2, 3, 4, 5, 6\. ")]
+    [InlineData(UnixFileMode.None, ": 1, 2, 3, 4, 5, 6$")]
     [InlineData(UnixFileMode.GroupRead, "^$")]
     [InlineData(UnixFileMode.OtherRead, "^$")]
-    public void The_warning_names_all_files_that_only_their_owner_may_read(UnixFileMode ofOthers, string expected)
+    public void The_refusal_names_all_files_that_only_their_owner_may_read(UnixFileMode ofOthers, string expected)
     {
         foreach (char name in "123456")
         {
             File.SetUnixFileMode(Write($"shop/out/app/{name}"), UnixFileMode.UserRead | ofOthers);
         }
 
-        Pack();
+        var file = new UnitFile(UnitText.Read("[X-Fleet]\nFetch=./out/app\n"));
 
-        Assert.Matches(expected, _warnings.ToString());
+        var unit = _paths.Judge(new("web.service", Write("shop/web.service"), file), TestContext.Current.CancellationToken);
+
+        Assert.Matches(expected, unit.Harms.SingleOrDefault()?.Text ?? "");
     }
 
     [Fact]
@@ -142,7 +144,7 @@ public sealed class PackedPathsTests : IDisposable
         Pack("web@1.service");
         Pack("web@2.service");
 
-        Assert.Matches("^WARNING: .* which a machine may lack.*$", _warnings.ToString());
+        Assert.Matches("^Note: .* which a machine may lack.*$", _warnings.ToString());
     }
 
     [Fact]

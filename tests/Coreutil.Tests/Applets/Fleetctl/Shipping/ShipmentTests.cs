@@ -5,6 +5,7 @@ using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Uploads;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Shipping;
 using Coreutil.Units.Files;
 
@@ -60,7 +61,7 @@ public sealed class ShipmentTests : IDisposable
         Assert.Equal(".", new FileInfo($"{tree}/loop").LinkTarget);
         Assert.Empty(Directory.GetFileSystemEntries($"{tree}/empty"));
         Assert.NotEqual(DateTime.UnixEpoch, File.GetLastWriteTimeUtc($"{tree}/a b"));
-        Assert.StartsWith("Absolute links in ./my app: python.", _output.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("Note: absolute links in ./my app: python.", _output.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -107,7 +108,7 @@ public sealed class ShipmentTests : IDisposable
         string tree = await ShipAsync("./app");
 
         Assert.Equal([".env.public", ".hidden"], Directory.GetFileSystemEntries(tree).Select(Path.GetFileName).Order());
-        Assert.Matches(@"^Left out of ./app: #.env#, .env, .git, prod.env\. .*\nLeft out of ./app: socket\.", _output.ToString());
+        Assert.Matches(@"^Note: left out of ./app: #.env#, .env, .git, prod.env\. .*\nNote: left out of ./app: socket\.", _output.ToString());
     }
 
     [Theory]
@@ -148,25 +149,6 @@ public sealed class ShipmentTests : IDisposable
     }
 
     [Fact]
-    public void Each_private_file_is_named_until_a_rule_decides()
-    {
-        Write("app/web", "app/.npmrc", "app/config/master.key", "app/keys/a", "token");
-        foreach (string name in (string[])["app/.npmrc", "app/config/master.key", "app/keys", "token"])
-        {
-            File.SetUnixFileMode($"{_root}/{name}", Disk.Private);
-        }
-
-        Pack("./app");
-        Pack("./token");
-        Assert.Matches(@"^WARNING: .*: \.npmrc, config/master.key, keys/\. .*secret set.*\nWARNING: .* \./token,", _output.ToString());
-
-        _output.GetStringBuilder().Clear();
-        File.WriteAllText($"{_root}/app/.fleetignore", "*.key\nkeys\n!.npmrc\n");
-        Pack("./app");
-        Assert.Empty(_output.ToString());
-    }
-
-    [Fact]
     public async Task Other_users_cannot_list_the_cache_of_an_earlier_release()
     {
         Disk.CreatePublic($"{_root}/cache");
@@ -183,34 +165,35 @@ public sealed class ShipmentTests : IDisposable
     [InlineData("ExecStartPre=~/link/plain", "", "^a.service: .* is not executable")]
     [InlineData("ExecStart=~/link/run", "#!/bin/sh\r\n", "^a.service: .* CRLF")]
     [InlineData("ExecStart=~/bin/run", "#!/usr/bin/env node\r\n", "^a.service: .* CRLF")]
-    [InlineData("ExecStart=~/bin/run", "#!/usr/bin/perl -w\r\n", "^WARNING: .* CRLF")]
-    [InlineData("ExecStart=~/bin/run", "#!/home/ann/.venv/bin/python\n", "^WARNING: .* has /home/ann/.*python -m")]
+    [InlineData("ExecStart=~/bin/run", "#!/usr/bin/perl -w\r\n", "^Note: .* CRLF")]
+    [InlineData("ExecStart=~/bin/run", "#!/home/ann/.venv/bin/python\n", "^Note: .* has /home/ann/.*python -m")]
     [InlineData("ExecStart=~/bin/run", "\uFEFF#!/bin/sh\n", "^a.service: .* byte order mark")]
-    [InlineData("ExecStart=~/bin/run", "\n#!/bin/sh\n", "^WARNING: .* has no #! line")]
+    [InlineData("ExecStart=~/bin/run", "\n#!/bin/sh\n", "^Note: .* has no #! line")]
     [InlineData("ExecStart=~/bin/run", "\u007FELF", "^$")]
-    [InlineData("ExecStart=-~/none", "", "^WARNING: .* is not in the upload")]
-    [InlineData("ExecReload=~/none", "", "^WARNING: .* is not in the upload")]
-    [InlineData("ExecStartPre=/bin/chmod +x ~/bin/plain\nExecStart=~/bin/plain", "", "^WARNING: .* not executable")]
+    [InlineData("ExecStart=-~/none", "", "^Note: .* is not in the upload")]
+    [InlineData("ExecReload=~/none", "", "^harm: .* is not in the upload")]
+    [InlineData("ExecStartPre=/bin/chmod +x ~/bin/plain\nExecStart=~/bin/plain", "", "^Note: .* not executable")]
     [InlineData("ExecStart=/bin/sh ~/bin/plain", "", "^$")]
     [InlineData("ExecStart=~/bin/%i", "", "^$")]
     [InlineData("ExecStart=~/loop", "", "^$")]
     [InlineData("ExecStart=~/lib/a\n[X-Fleet]\nFetch=./a.zip dir=lib", "", "^$")]
     [InlineData("ExecStart=~/a\n[X-Fleet]\nFetch=./a.zip dir=lib", "", "^a.service: .* is not in the upload")]
     [InlineData("ExecStart=~/plain\n[X-Fleet]\nFetch=./app/bin/plain", "", "^$")]
-    [InlineData("ExecStartPre=+/bin/build\nExecStart=~/none", "", "^WARNING: .* is not in the upload")]
-    [InlineData("BindPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^WARNING: .* is not in the upload")]
+    [InlineData("ExecStartPre=+/bin/build\nExecStart=~/none", "", "^Note: .* is not in the upload")]
+    [InlineData("BindPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^Note: .* is not in the upload")]
     [InlineData("ExecStart=~/1/run\n[X-Fleet]\nFetch=./app/bin dir=%i", "", "^$")]
-    [InlineData("ExecStart=~/none\n[Unit]\nConditionPathExists=/opt/none", "", "^WARNING: .* is not in the upload")]
+    [InlineData("ExecStart=~/none\n[Unit]\nConditionPathExists=/opt/none", "", "^Note: .* is not in the upload")]
     [InlineData("ExecStartPost=~/none", "", "^a.service: .* is not in the upload")]
-    [InlineData("ExecStopPost=~/none", "", "^WARNING: .* is not in the upload")]
+    [InlineData("ExecStopPost=~/none", "", "^harm: .* is not in the upload")]
+    [InlineData("ExecStopPost=-~/none", "", "^Note: .* is not in the upload")]
     [InlineData("ExecStart=+~/none", "", "^a.service: .* is not in the upload")]
     [InlineData("ExecStart=~/none\nExecStart=\nExecStart=/bin/true", "", "^$")]
     [InlineData("ExecStartPre=-~/none\nExecStart=~/bin/plain", "", "^a.service: .* not executable")]
     [InlineData("ExecStartPre=/bin/chmod +x /srv/a\nExecStart=~/bin/plain", "", "^a.service: .* not executable")]
     [InlineData("ExecStartPre=/bin/cat ~/bin/plain\nExecStart=~/bin/plain", "", "^a.service: .* not executable")]
-    [InlineData("ExecStartPre=/bin/sed -i s/.$// ~/bin/run\nExecStartPre=/bin/true\nExecStart=~/bin/run", "#!/bin/sh\r\n", "^WARNING")]
-    [InlineData("BindReadOnlyPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^WARNING: .* is not in the upload")]
-    [InlineData("ExecStart=~/bin/run", "#!/usr/bin/env -S perl -w\r\n", "^WARNING: .* CRLF")]
+    [InlineData("ExecStartPre=/bin/sed -i s/.$// ~/bin/run\nExecStartPre=/bin/true\nExecStart=~/bin/run", "#!/bin/sh\r\n", "^Note")]
+    [InlineData("BindReadOnlyPaths=/opt:~/bin\nExecStart=~/bin/none", "", "^Note: .* is not in the upload")]
+    [InlineData("ExecStart=~/bin/run", "#!/usr/bin/env -S perl -w\r\n", "^Note: .* CRLF")]
     [InlineData("ExecStart=~/lib/run\n[X-Fleet]\nFetch=./app/bin dir=lib", "#!/bin/sh\n", "^$")]
     [InlineData("ExecStart=~/lib/plain\n[X-Fleet]\nFetch=./app/bin/plain dir=lib", "", "^$")]
     [InlineData("ExecStart=~/inner\n[X-Fleet]\nFetch=./app/bin/plain format=tar", "", "^$")]
@@ -225,8 +208,10 @@ public sealed class ShipmentTests : IDisposable
         File.CreateSymbolicLink($"{_root}/app/loop", "loop");
         string text = $"[X-Fleet]\nFetch=./app\n[Service]\n{lines}\n".Replace("~", "${FETCH_DIRECTORY}", StringComparison.Ordinal);
         using var paths = new PackedPaths(CreateContext());
+        var unit = new LocalUnit("a.service", $"{_root}/a.service", new(UnitText.Read(text)));
+        File.WriteAllText(unit.Path, text);
 
-        var refusal = Record.Exception(() => paths.PackToRun("a.service", new(UnitText.Read(text)), _root, Cancel));
+        var refusal = Record.Exception(() => Array.ForEach(paths.Judge(unit, Cancel).Harms, harm => _output.Write($"harm: {harm.Text}")));
 
         Assert.Matches(expected, refusal?.Message ?? _output.ToString());
     }
@@ -270,7 +255,7 @@ public sealed class ShipmentTests : IDisposable
     }
 
     [Theory]
-    [InlineData("/no/python", "^Absolute links[^\n]*$")]
+    [InlineData("/no/python", "^Note: absolute links[^\n]*$")]
     [InlineData("../web", "is not executable")]
     [InlineData("../../web", "outside of the directory")]
     public void A_link_in_a_subdirectory_is_followed_as_on_a_machine(string target, string expected)

@@ -255,16 +255,6 @@ public sealed class JobTests : IDisposable
     }
 
     [Theory]
-    [InlineData("", true)]
-    [InlineData("Once=true", false)]
-    public void A_deployment_warns_of_a_command_that_would_run_again(string demand, bool isWarned)
-    {
-        string text = _fleet.Type($"deploy --dry-run {_fleet.Files(("job", Text("v1", demand, "Type=oneshot\n")))}");
-
-        Assert.Equal(isWarned, text.Contains("WARNING: job.service has Type=oneshot", StringComparison.Ordinal));
-    }
-
-    [Theory]
     [InlineData("quick", 0)]
     [InlineData("false", 1)]
     public void Run_exits_with_the_code_of_the_command_and_removes_its_unit(string program, int code)

@@ -133,15 +133,17 @@ public sealed class AppTests : IDisposable
         string folder = _fleet.Folder(("web", Text("v")));
         _fleet.Write(name, text);
 
-        Assert.Equal(isNamed, _fleet.Type($"deploy --dry-run {folder}").Contains($"{name} is skipped", StringComparison.Ordinal));
+        Assert.Equal(isNamed, _fleet.Fleetctl($"deploy --dry-run {folder}").Text.Contains($"{name} is skipped", StringComparison.Ordinal));
     }
 
     [Fact]
     public void Without_the_options_a_file_stays_as_it_is()
     {
-        _fleet.Type($"deploy {_fleet.Folder(("web", Text("@APP@@@V@@")))}").Says("only --app replaces");
+        _fleet.Expect(1, $"deploy {_fleet.Folder(("web", Text("@APP@")))}").Says("only --app replaces");
 
-        Assert.Equal("web=@APP@@@V@@", _fleet.Programs());
+        _fleet.Type($"deploy {_fleet.Folder(("web", Text("@A@@@V@@")))}");
+
+        Assert.Equal("web=@A@@@V@@", _fleet.Programs());
     }
 
     [Fact]

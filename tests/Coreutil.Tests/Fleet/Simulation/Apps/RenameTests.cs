@@ -219,7 +219,8 @@ public sealed class RenameTests : IDisposable
     }
 
     private static string Database(string program = "db", string more = "") =>
-        Text(program, $"Sticky=true\n{Routed}{more}", "StateDirectory=db\n");
+        Text(program, $"{(more.Contains("Sticky=", StringComparison.Ordinal) ? "" : "Sticky=true\n")}{Routed}{more}",
+            "StateDirectory=db\n");
 
     private string Application(string unit, string program = "db", string follower = "side", string more = "") => _fleet.Folder(
         (unit.TrimEnd('1'), Database(program, unit.EndsWith('1') ? $"Instances=1\n{more}" : more)),

@@ -49,9 +49,9 @@ public sealed class RollbackTests : IDisposable
     [Fact]
     public void A_command_that_was_started_after_its_deployment_keeps_its_file()
     {
-        _fleet.Release(("once", Text("v1", "", Oneshot)));
+        _fleet.Release(("once", Text("v1", "Once=false", Oneshot)));
         _fleet.Type("stop a-once");
-        _fleet.Release(("once", Text("v2", "", Oneshot)));
+        _fleet.Release(("once", Text("v2", "Once=false", Oneshot)));
         _fleet.Type("start a-once");
 
         _fleet.Expect(1, "rollback --app a").Says("a-once.service keeps its file");
@@ -177,7 +177,7 @@ public sealed class RollbackTests : IDisposable
     [Fact]
     public void A_pruned_command_that_a_client_asks_for_comes_back_without_a_run()
     {
-        _fleet.Release(("web", Text("v")), ("purge", Text("p", "", Oneshot)));
+        _fleet.Release(("web", Text("v")), ("purge", Text("p", "Once=false", Oneshot)));
         _fleet.Release(("web", Text("v")));
         var undone = _fleet.Registry.Deployments.Values.Last();
         var purge = Assert.Single(undone.Plan.Removals);

@@ -221,7 +221,7 @@ public sealed class StandInTests : IDisposable
         _fleet.Type("destroy former");
         _fleet.StartOn("m1", Text("v1", Surging), "web");
 
-        _fleet.Type(Deploy("v2", Surging + "Sticky=strict")).Says("names data on another machine");
+        _fleet.Type(Deploy("v2", sticky: "strict")).Says("names data on another machine");
         Assert.All(_fleet.Data.Uses, use => Assert.Equal("m2", use.Machine));
     }
 
@@ -273,8 +273,8 @@ public sealed class StandInTests : IDisposable
         Assert.DoesNotContain("NetworkAlias", made, StringComparison.Ordinal);
     }
 
-    private string Deploy(string program, string demands = Surging) =>
-        $"deploy {_fleet.Files(("web", Text(program, $"Sticky=true\n{demands}", "StateDirectory=%N\n")))}";
+    private string Deploy(string program, string demands = Surging, string sticky = "true") =>
+        $"deploy {_fleet.Files(("web", Text(program, $"Sticky={sticky}\n{demands}", "StateDirectory=%N\n")))}";
 
     /// <summary>Returns when only the stand-in serves.</summary>
     private void BeginRelease(string options = "")

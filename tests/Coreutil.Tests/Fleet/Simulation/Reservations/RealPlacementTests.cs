@@ -37,7 +37,7 @@ public sealed class RealPlacementTests : IDisposable
 
     [Theory]
     [InlineData("Once=true", "")]
-    [InlineData("", "Type=oneshot\n")]
+    [InlineData("Once=false", "Type=oneshot\n")]
     public void Commands_around_a_sticky_directory_stay_with_it(string demands, string settings)
     {
         _fleet.Release(_database);

@@ -21,7 +21,7 @@ public sealed class SequenceTests : IDisposable
     {
         MakeSecondCopy();
 
-        Type(Deploy(("pg", Database("Sticky=strict"))));
+        Type(Deploy(("pg", Database(sticky: "strict"))));
 
         Assert.Equal(("shop-pg.service", 2), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Found));
     }
@@ -160,8 +160,8 @@ public sealed class SequenceTests : IDisposable
         MakeSecondCopy();
         Data.DataFleet.Type(_fleet, "unload shop-db", "start shop-db");
 
-        Type(Deploy(("db", Database("Sticky=strict"))));
-        Type(Deploy(("db", Database("Sticky=strict")), ("dump", Text("dump", "Once=true", "Type=oneshot\nStateDirectory=db\n"))));
+        Type(Deploy(("db", Database(sticky: "strict"))));
+        Type(Deploy(("db", Database(sticky: "strict")), ("dump", Text("dump", "Once=true", "Type=oneshot\nStateDirectory=db\n"))));
 
         Assert.Equal(("shop-dump.service", "m1"), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Machine));
     }
@@ -178,7 +178,7 @@ public sealed class SequenceTests : IDisposable
     [Fact]
     public void A_strict_database_does_not_join_another_one_that_has_begun_empty()
     {
-        string strict = _fleet.Write("db.service", Database("Sticky=strict"));
+        string strict = _fleet.Write("db.service", Database(sticky: "strict"));
         Type($"start {strict}", "drain m1", "destroy db", $"start {_fleet.Write("pg.service", Database())}", "stop pg", "undrain m1");
 
         _fleet.Expect(1, $"start {strict}").Says("waits for its data");
@@ -370,8 +370,8 @@ public sealed class SequenceTests : IDisposable
         _fleet.Type(release).Says("Replaced shop-report.socket");
     }
 
-    private static string Database(string more = "", string directory = "db") =>
-        Text("db", $"Sticky=true\n{more}", $"StateDirectory={directory}\n");
+    private static string Database(string more = "", string directory = "db", string sticky = "true") =>
+        Text("db", $"Sticky={sticky}\n{more}", $"StateDirectory={directory}\n");
 
     private string Deploy(params (string, string)[] files) => $"deploy --timeout 40s --app shop --prune {_fleet.Folder(files)}";
 
