@@ -75,19 +75,18 @@ internal static class SecretCommand
             values[pair[0]] = await ReadValueAsync(context, pair[1], place, cancel);
             if (values[pair[0]] is [.. var line, (byte)'\n'] && !line.Contains((byte)'\n') && !IsAssignment(line))
             {
-                await context.Error.WriteLineAsync(
-                    $"Note: the line break at the end is a part of the value of {pair[0]}, except in a variable. 'printf %s' writes none.");
+                context.Error.Note(
+                    $"the line break at the end is a part of the value of {pair[0]}, except in a variable. 'printf %s' writes none.");
             }
 
             if (FindNotesOnVariables(pair[0], values[pair[0]]) is [var firstNote, ..])
             {
-                await context.Error.WriteLineAsync(firstNote);
+                context.Error.Note(firstNote);
             }
 
             if (HasVariableInOtherEncoding(values[pair[0]]))
             {
-                await context.Error.WriteLineAsync(
-                    $"Note: a line NAME=VALUE of {pair[0]} is not UTF-8, so as a variable it loses characters. Save it as UTF-8.");
+                context.Error.Note($"a line NAME=VALUE of {pair[0]} is not UTF-8, so as a variable it loses characters. Save it as UTF-8.");
             }
         }
 
@@ -113,7 +112,7 @@ internal static class SecretCommand
             }
         }
 
-        await SecretDeployCommand.WarnOfStaleAsync(context, secrets);
+        context.Error.Note(SecretDeployCommand.DescribeStale(secrets));
 
         return failed.Length == 0 ? ExitCode.Success : ExitCode.Failure;
     }
@@ -125,7 +124,7 @@ internal static class SecretCommand
         _ = EnvironmentText.ParseFile(TextFile.Decode(value, secret).Text, note: Add).ToList();
         return notes;
 
-        void Add(int line, string note) => notes.Add($"Note: in line {line} of {secret} {note}.");
+        void Add(int line, string note) => notes.Add($"in line {line} of {secret} {note}.");
     }
 
     /// <summary>The machines do not refuse such a file, because a stored unit may run with one.</summary>
@@ -168,7 +167,7 @@ internal static class SecretCommand
         catch (FleetApiException refused) when (refused.Code != ErrorCode.SecretInvalid)
         {
             // The list of users needs neither the key nor the right to write.
-            await context.Error.WriteLineAsync($"WARNING: without --dry-run this would fail at present: {refused.Message}");
+            context.Error.Note($"without --dry-run this would fail at present: {refused.Message}");
         }
     }
 
@@ -193,7 +192,7 @@ internal static class SecretCommand
             bool isDone = await run.ShowAsync(deployment, request, cancel) == ExitCode.Success;
             if (deployment.Plan.Steps.IsEmpty && deployment.Plan.AllSecrets.Any(secret => secret.From != secret.To))
             {
-                await context.Error.WriteLineAsync("Note: no unit changes, so this is no deployment that 'fleetctl rollback' could undo.");
+                context.Error.Note("no unit changes, so this is no deployment that 'fleetctl rollback' could undo.");
             }
 
             var planned = deployment.Plan.AllSecrets.Select(secret => secret.To).Concat(deployment.Plan.NewSecrets ?? []);
@@ -259,7 +258,7 @@ internal static class SecretCommand
             ["units"] = secret => new JsonArray([.. secret.Units.Select(ListCommand.OrNull)]),
         };
         var secrets = await api.Secrets.ListSecretsAsync(cancel);
-        await SecretDeployCommand.WarnOfStaleAsync(context, secrets);
+        context.Error.Note(SecretDeployCommand.DescribeStale(secrets));
         return await ListCommand.PrintAsync(context, request, columns, secrets, cancel, values);
     }
 

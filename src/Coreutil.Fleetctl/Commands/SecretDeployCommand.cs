@@ -25,16 +25,8 @@ internal static class SecretDeployCommand
         return command;
     }
 
-    public static async Task WarnOfStaleAsync(AppletContext context, SecretEntry[] secrets)
-    {
-        foreach (var secret in secrets)
-        {
-            foreach (string unit in secret.Stale ?? [])
-            {
-                await context.Error.WriteLineAsync($"Warning: {unit} {StaleSecrets.Describe(secret.Name)}");
-            }
-        }
-    }
+    public static IEnumerable<string> DescribeStale(SecretEntry[] secrets) =>
+        secrets.SelectMany(secret => secret.Stale ?? [], (secret, unit) => $"{unit} {StaleSecrets.Describe(secret.Name)}");
 
     private static async Task<int> RunAsync(
         IFleetApi api, AppletContext context, string name, DeployRequest request, CancellationToken cancel)

@@ -154,7 +154,7 @@ public sealed class RentedServerTests
 
         const string All = $"{Setup} --network {RentedSite.PrivateNetwork} web1,web2,web3 -- --ingress";
         Assert.Contains("shared login lacks the new group", await site.TypeAsync(All), StringComparison.Ordinal);
-        Assert.DoesNotContain("WARNING", await site.TypeAsync("fleetctl --tunnel web2 list-machines"), StringComparison.Ordinal);
+        Assert.DoesNotContain("Note:", await site.TypeAsync("fleetctl --tunnel web2 list-machines"), StringComparison.Ordinal);
         await site.TypeAsync("ssh -O exit web2; sed -i /Control/d .ssh/config; fleetctl --tunnel web1 deploy --wait 0s --app box box");
         Assert.Contains("in case 'ufw limit' has refused it", await site.TypeAsync(All), StringComparison.Ordinal);
 
@@ -186,7 +186,7 @@ public sealed class RentedServerTests
         // The configuration names the local user, who is in no group there.
         Assert.Matches("ann may not use ", await site.TypeAsync("fleetctl --tunnel old list-machines", exitCode: 1));
         Assert.Matches("10.0.0.2", await site.TypeAsync("fleetctl --ssh-username core --tunnel old list-machines"));
-        Assert.DoesNotContain("WARNING", await site.TypeAsync("fleetctl --tunnel 10.0.0.1 list-machines"), StringComparison.Ordinal);
+        Assert.DoesNotContain("Note:", await site.TypeAsync("fleetctl --tunnel 10.0.0.1 list-machines"), StringComparison.Ordinal);
     }
 
     private static async Task CheckUnchangedBuildAsync(RentedSite site)
