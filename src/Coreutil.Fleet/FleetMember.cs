@@ -171,6 +171,7 @@ internal sealed class FleetMember
         var health = new UnitHealth(_checks, primaries, announcements, _id, () => Presence.PublicIp, _time, _log)
         {
             HasLostAddress = () => Presence.HasLostAddress,
+            IsOnTrial = (name, hash) => Watch.Assignment?.IsOnTrial(name, hash) == true,
         };
         _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
         var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);

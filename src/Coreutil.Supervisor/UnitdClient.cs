@@ -76,8 +76,8 @@ public sealed class UnitdClient(string socketPath) : IUnitManager
     public Task LoadAsync(string name, string normalisedText, CancellationToken cancel) =>
         DemandAsync(new UnitdRequest { Verb = "load", Names = [name], Text = normalisedText }, cancel);
 
-    public Task UnloadAsync(string name, CancellationToken cancel) =>
-        DemandAsync(new UnitdRequest { Verb = "unload", Names = [name] }, cancel);
+    public async Task<LastRun> UnloadAsync(string name, CancellationToken cancel) =>
+        (await DemandAsync(new UnitdRequest { Verb = "unload", Names = [name] }, cancel)).Units.FirstOrDefault()?.Run ?? default;
 
     public Task ReloadAsync(CancellationToken cancel) => DemandAsync(new UnitdRequest { Verb = "daemon-reload" }, cancel);
 

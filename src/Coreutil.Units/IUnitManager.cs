@@ -22,7 +22,8 @@ public interface IUnitManager
     Task LoadAsync(string name, string normalisedText, CancellationToken cancel);
 
     /// <summary>Stops the unit, removes its link, resets its failure and deletes its file. If the stop fails, the file stays.</summary>
-    Task UnloadAsync(string name, CancellationToken cancel);
+    /// <returns>The last run, which the manager no longer knows afterwards.</returns>
+    Task<LastRun> UnloadAsync(string name, CancellationToken cancel);
 
     /// <summary>Makes the manager read its unit files again. It is called once after all loads and unloads.</summary>
     Task ReloadAsync(CancellationToken cancel);

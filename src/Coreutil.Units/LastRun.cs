@@ -9,6 +9,9 @@ public readonly record struct LastRun(DateTimeOffset? Began, int ExitCode)
 {
     /// <summary>The number that a shell adds to the signal that has ended a process.</summary>
     public const int BySignal = 128;
+
+    /// <summary>The run has failed because its start or its stop took too long.</summary>
+    public bool HasTimedOut { get; init; }
 }
 
 /// <summary>The times of a timer. Null: there is no such time.</summary>

@@ -545,6 +545,7 @@ public sealed class AgentLoop(
         }
 
         await (Filter?.CloseAsync(name, unit, cancel) ?? Task.CompletedTask);
+        await publisher.Kills.BeforeStartAsync(name, cancel);
         await claims.ClaimAsync(name, unit, cancel);
         await claims.ConfirmLaunchedAsync(userStops.FindUnlaunchedNeeds(name, _orders!), cancel);
         if (!unit.IsGlobal)

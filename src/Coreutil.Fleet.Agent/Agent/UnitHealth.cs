@@ -37,6 +37,9 @@ public sealed class UnitHealth(
 
     public Func<bool> HasLostAddress { get; init; } = () => false;
 
+    /// <summary>True if the unit with this name and hash is among the <see cref="Assignment.OnTrial"/>.</summary>
+    public Func<string, string, bool> IsOnTrial { get; init; } = (_, _) => false;
+
     /// <summary>False while a key may have to come or go although its unit stays as it is.</summary>
     public bool IsCalm => _stopping.IsEmpty && !HasLostAddress();
 
@@ -275,7 +278,7 @@ public sealed class UnitHealth(
     }
 
     private HealthVerdict Check(LocalUnit unit, PublishedState state) => FindTarget(unit, unit.Service, state) is { } target
-        ? checks.Follow(state.UnitName, target, isInherited: _familiar.Add(state.UnitName))
+        ? checks.Follow(state.UnitName, target, isInherited: _familiar.Add(state.UnitName), IsOnTrial(state.UnitName, unit.Hash))
         : new(Trouble: null);
 
     private CheckTarget? FindTarget(LocalUnit unit, ServiceSettings settings, PublishedState state) =>

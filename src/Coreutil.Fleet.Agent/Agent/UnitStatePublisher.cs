@@ -50,6 +50,8 @@ public sealed class UnitStatePublisher(
     /// <summary>A publication that fails on this machine is no progress, because it leaves the states as old as a hang does.</summary>
     public LoopProgress Progress { get; } = new();
 
+    public ForcedStops Kills { get; } = new(registry, manager, machineId, time, log);
+
     /// <summary>The last publication has failed, and not because of the store.</summary>
     public bool HasLocalFailure { get; private set; }
 
@@ -316,6 +318,7 @@ public sealed class UnitStatePublisher(
         state = repairs.Observe(unit, state with { Trouble = trouble?.Text, TroubleCode = trouble?.Code });
         state = health.WithEndpoint(unit, state, verdict);
         await runs.ObserveAsync(name, unit, cancel);
+        await Kills.ObserveAsync(name, read, cancel);
 
         // A container's unit is up before its engine has made the volumes.
         bool isUp = read.Activity.IsUp() && (unit.Container is null || container is not null);

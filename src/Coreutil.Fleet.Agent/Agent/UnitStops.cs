@@ -67,6 +67,7 @@ public sealed class UnitStops(
         }
 
         await runs.BeforeStopAsync(name, cancel);
+        await publisher.Kills.ExpectAsync(GroupOf(name), unloaded: null, cancel);
         await manager.StopAsync(name, cancel);
         units.SetLaunched(name, isLaunched: false);
         return true;
@@ -98,9 +99,10 @@ public sealed class UnitStops(
         if (watch.IsLive)
         {
             await runs.BeforeStopAsync(name, cancel);
+            await publisher.Kills.ExpectAsync(GroupOf(name), unloaded: name, cancel);
         }
 
-        await manager.UnloadAsync(name, cancel);
+        await publisher.Kills.OnUnloadedAsync(name, await manager.UnloadAsync(name, cancel), cancel);
         if (isReplacing)
         {
             units.RemoveForReplacement(name);

@@ -13,7 +13,11 @@ internal enum CheckOutcome
 }
 
 /// <param name="Text">The error, or the warning of a pass. It has no text of the service, because it is published.</param>
-internal sealed record CheckResult(CheckOutcome Outcome, string? Text = null, bool IsRedirect = false);
+internal sealed record CheckResult(CheckOutcome Outcome, string? Text = null, bool IsRedirect = false)
+{
+    /// <summary>Nothing listens on the port.</summary>
+    public bool IsRefused { get; init; }
+}
 
 /// <summary>Makes the requests of checks.</summary>
 internal sealed class CheckClient(TimeProvider time) : IDisposable
@@ -33,6 +37,12 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
                 return new(CheckOutcome.Passed);
             }
 
+            if (target.Trial is { } trial)
+            {
+                int status = await GetStatusAsync(target, trial with { Host = Route.SampleOf(trial.Host) }, cancel);
+                return status < 500 ? new(CheckOutcome.Passed) : Judge(status);
+            }
+
             if (target.Settings.CheckRoute is { } route)
             {
                 return await VisitAsync(target, route, cancel);
@@ -48,7 +58,10 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
             }
 
             var cause = failure.InnerException ?? failure;
-            return new(CheckOutcome.NoAnswer, cause is SocketException ? cause.Message.ToLowerInvariant() : "no valid answer");
+            return new(CheckOutcome.NoAnswer, cause is SocketException ? cause.Message.ToLowerInvariant() : "no valid answer")
+            {
+                IsRefused = cause is SocketException { SocketErrorCode: SocketError.ConnectionRefused },
+            };
         }
     }
 

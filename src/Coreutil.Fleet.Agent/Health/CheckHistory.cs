@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
@@ -10,6 +11,9 @@ namespace Coreutil.Fleet.Health;
 public sealed record CheckTarget(Uri Url, ServiceSettings Settings, ProgramPort? Port, long Restarts)
 {
     public TimeSpan Timeout { get; init; } = Settings.CheckTimeout;
+
+    /// <summary>The route whose own address is requested, or null. Only an answer that a visitor would see as an error fails.</summary>
+    public Route? Trial { get; init; }
 
     public bool IsConnectOnly => Url.Scheme == ServiceSettings.TcpScheme;
 }
@@ -39,6 +43,10 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
 
     private static readonly TimeSpan _frozenAfter = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan _extraTime = TimeSpan.FromMinutes(1);
+
+    /// <summary>The first request for a page may compile it, or fill a cache.</summary>
+    private static readonly TimeSpan _trialTimeout = TimeSpan.FromMinutes(1);
+
     private int _failures;
     private int _errors;
     private bool _hasPassed;
@@ -48,6 +56,28 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
     private PortState? _port;
 
     public CheckTarget Target => target;
+
+    /// <summary>
+    /// A deployment has brought the unit, so it must answer its <see cref="ServiceSettings.TrialRoute"/> in place of a bare connection.
+    /// Neither is repeated after a pass, so a later error takes no instance out.
+    /// </summary>
+    public bool IsOnTrial { get; set; }
+
+    /// <summary>What the next request asks.</summary>
+    public CheckTarget NextTarget
+    {
+        get
+        {
+            if (!IsOnTrial || target.Settings.TrialRoute is not { } route)
+            {
+                return target;
+            }
+
+            string path = string.Join('/', route.Prefix.Split('/').Select(Uri.EscapeDataString));
+            var url = new UriBuilder(Uri.UriSchemeHttp, target.Url.Host, target.Url.Port, path).Uri;
+            return target with { Url = url, Timeout = _trialTimeout, Trial = route };
+        }
+    }
 
     /// <summary>The unit ran before this fleetd, so timeouts mean that it is busy, and not that it is still starting.</summary>
     public bool IsInherited { get; init; }
@@ -106,7 +136,9 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
         if (!wasInService || _failures >= FailuresInARow)
         {
             var withdrawal = FindWithdrawal();
-            string text = $"fails its check {target.Url.AbsoluteUri}: {result.Text}{Explain(result, withdrawal)}";
+            var trial = NextTarget.Trial;
+            string asked = trial is null ? $"its check {target.Url.AbsoluteUri}" : $"the check of its route {trial}";
+            string text = $"fails {asked}: {result.Text}{Explain(result, withdrawal, isTrial: trial is not null)}";
             Verdict = new(new(TroubleCode.CheckFailed, text), withdrawal) { PassesLate = _answeredAt < _latePassEnd };
         }
     }
@@ -128,7 +160,7 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
         return (_hasPassed || IsInherited) && _errors == 0 ? WithdrawalReason.Busy : null;
     }
 
-    private string Explain(CheckResult result, WithdrawalReason? withdrawal)
+    private string Explain(CheckResult result, WithdrawalReason? withdrawal, bool isTrial)
     {
         bool asksLoopback = target.Url.IsLoopback && target.Port?.Container is null;
         if (result.Outcome == CheckOutcome.NoAnswer && _port?.OnlyLoopback is { } address && !asksLoopback)
@@ -139,6 +171,8 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
         return withdrawal switch
         {
             WithdrawalReason.Frozen => " (the program reads no requests: restart it)",
+            _ when isTrial && result.IsRefused => "",
+            _ when isTrial => " (if that is no fault, add Check=/PATH with a path that answers 200, or Check=none, to [X-Fleet])",
             WithdrawalReason.Busy => " (if the program is only busy, raise CheckTimeoutSec=)",
             _ when result.Outcome == CheckOutcome.TimedOut => $" (CheckTimeoutSec= is {(int)target.Timeout.TotalSeconds}s)",
             _ => "",

@@ -20,14 +20,16 @@ public sealed class HttpChecks(TimeProvider time, PortInspector? inspector = nul
 
     /// <summary>Checks the target from now on, and returns the present verdict.</summary>
     /// <param name="isInherited">See <see cref="CheckHistory.IsInherited"/>.</param>
-    public HealthVerdict Follow(string unit, CheckTarget target, bool isInherited = false)
+    /// <param name="isOnTrial">It holds for the whole run, so a release that has failed gets no visitors after its deployment.</param>
+    public HealthVerdict Follow(string unit, CheckTarget target, bool isInherited = false, bool isOnTrial = false)
     {
         if (!_checks.TryGetValue(unit, out var check) || check.Target != target)
         {
-            _checks[unit] = check = new(target, time) { IsInherited = isInherited };
+            _checks[unit] = check = new(target, time) { IsInherited = isInherited, IsOnTrial = isOnTrial };
             _needed.TrySetResult();
         }
 
+        check.IsOnTrial |= isOnTrial;
         return check.Verdict;
     }
 
@@ -76,12 +78,12 @@ public sealed class HttpChecks(TimeProvider time, PortInspector? inspector = nul
     {
         if (simulated is not null)
         {
-            string? failure = simulated(check.Target.Url);
+            string? failure = simulated(check.NextTarget.Url);
             check.Add(new(failure is null ? CheckOutcome.Passed : CheckOutcome.BadStatus, failure), port: null);
             return;
         }
 
-        var result = await client.AskAsync(check.Target, cancel);
+        var result = await client.AskAsync(check.NextTarget, cancel);
         if (IsExcused(unit))
         {
             return;

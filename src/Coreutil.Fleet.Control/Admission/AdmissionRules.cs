@@ -27,6 +27,8 @@ public static class AdmissionRules
         (new IngressPortRule(), ErrorCode.AddressInUse),
         (new ContainerEngineRule(), ErrorCode.NoMachine),
         (new MissingSecretRule(), ErrorCode.SecretMissing),
+        (new CertificateSourceRule(), ErrorCode.SecretMissing),
+        (new DeclinedCheckRule(), ErrorCode.TooOld),
         (new LostPasswordRule(), ErrorCode.PasswordLost),
         (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),

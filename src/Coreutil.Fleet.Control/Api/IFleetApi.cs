@@ -175,6 +175,9 @@ public interface IFleetApi
     /// <inheritdoc cref="IRegistry.ListFormerMachinesAsync"/>
     Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel);
 
+    /// <inheritdoc cref="IRegistry.ListForcedStopsAsync"/>
+    Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel);
+
     /// <summary>Asks for the stop of a unit that is only loaded, and that another unit has started.</summary>
     Task<bool> StopLoadedAsync(string name, CancellationToken cancel);
 

@@ -180,6 +180,7 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(DataSelection))]
 [JsonSerializable(typeof(BackupReport[]))]
 [JsonSerializable(typeof(FormerMachine[]))]
+[JsonSerializable(typeof(ForcedStop[]))]
 [JsonSerializable(typeof(MachineUsage[]))]
 [JsonSerializable(typeof(MachineUse))]
 [JsonSerializable(typeof(AlertRequest))]

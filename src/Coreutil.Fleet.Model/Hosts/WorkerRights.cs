@@ -24,6 +24,7 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         ["job", var unit, "x-runs"] => value is not null && Has(unit),
         ["state", var unit] => Has(unit) || (value is null && read(key) is null),
         ["x-departed", var name] => value is not null && IsOwnDeparture(name, value),
+        ["x-forced-stops", _] => IsOwnForcedStop(key, value),
         ["x-revoked", _] => value == "" && read(key) is null,
         _ => false,
     };
@@ -41,6 +42,9 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
     /// <summary>The record of a former machine opens that machine's journal of the unit.</summary>
     private bool IsOwnDeparture(string name, string value) =>
         RegistryJson.ReadDeparture(value)?.MachineId == worker.Id && name.Split(',', 2).Skip(1).All(id => id == worker.Id);
+
+    private bool IsOwnForcedStop(string key, string? value) => OperationJson.TryRead(value, OperationJson.Default.ForcedStop) is { } stop
+        && stop.Machine == worker.Id && key == paths.ForcedStop(stop.Unit, worker.Id) && Has(stop.Unit);
 
     /// <summary>A machine that seems to be fleet 1.0 switches deployments off, and one with another key blocks new secrets.</summary>
     private bool IsHarmless(string machine) =>

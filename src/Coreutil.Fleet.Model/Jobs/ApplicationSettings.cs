@@ -194,7 +194,8 @@ public sealed record ApplicationSettings
                 "ImageVolumes=keep ties the unit to its machine, so it cannot be used with Sticky=false: remove one of them");
         }
 
-        if (settings.CheckRestart is not null && !section.Has(XFleetTable.Check))
+        bool hasCheck = section.Has(XFleetTable.Check) && section.One(XFleetTable.Check) != ServiceSettings.NoCheck;
+        if (settings.CheckRestart is not null && !hasCheck)
         {
             return new("CheckRestartSec", "CheckRestartSec= needs Check=");
         }

@@ -29,6 +29,15 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     /// <summary>A last instance has the timeout twice: for its older requests, and for those that it has taken meanwhile.</summary>
     public static TimeSpan LongestDrain { get; } = TimeSpan.FromSeconds(2 * LongestDrainSeconds);
 
+    /// <summary>The value of <c>Check=none</c> in <see cref="XFleetTable"/>.</summary>
+    public static Uri NoCheck { get; } = new("about:none");
+
+    /// <summary>The file has <c>Check=none</c>.</summary>
+    public bool DeclinesCheck { get; private init; }
+
+    /// <summary>The route that a deployment requests, because the file says nothing about a check. Null for any other unit.</summary>
+    public Route? TrialRoute { get; private init; }
+
     public bool IsRouted { get; private init; }
 
     public TimeSpan CheckTimeout { get; private init; }
@@ -79,11 +88,15 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
     internal static ServiceSettings Read(XFleetSection section)
     {
         int? endpoint = section.One(XFleetTable.Port);
-        var check = section.One(XFleetTable.Check);
+        bool declinesCheck = section.One(XFleetTable.Check) == NoCheck;
+        var check = declinesCheck ? null : section.One(XFleetTable.Check);
         var routes = section.All(XFleetTable.Route);
         var checkRoute = ChooseRoute(routes, check);
         var primary = endpoint is null ? null : section.One(XFleetTable.CheckPrimary);
         bool hasSecondPort = primary is { Port: not OwnPort } and ({ Host: OwnHost } or { IsLoopback: true }) && primary.Port != endpoint;
+
+        // Visitors reach only a primary, which has passed a check of its own.
+        bool needsTrial = endpoint is not null && check is null && !declinesCheck && primary is null;
         if (endpoint is not null)
         {
             check ??= new($"{TcpScheme}://{OwnHost}:{OwnPort}");
@@ -102,6 +115,8 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
             CheckTimeout = section.One(XFleetTable.CheckTimeoutSec) ?? _usualCheckTimeout,
             CheckInterval = section.One(XFleetTable.CheckIntervalSec) ?? _usualCheckInterval,
             CheckRoute = checkRoute,
+            DeclinesCheck = declinesCheck,
+            TrialRoute = needsTrial ? routes.MaxBy(route => (!route.IsWildcard, route.IsSecure)) : null,
             PrimaryCheck = primary,
             PrimaryPort = hasSecondPort ? primary!.Port : null,
             PrimaryRoute = ChooseRoute(routes, primary),

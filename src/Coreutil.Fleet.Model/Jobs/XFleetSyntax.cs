@@ -84,6 +84,8 @@ internal static class XFleetSyntax
 
     public static int? PortOrAuto(string text) => text == "auto" ? ServiceSettings.OwnPort : Number(1, ushort.MaxValue)(text);
 
+    public static Uri? CheckUrlOrNone(string text) => text == "none" ? ServiceSettings.NoCheck : CheckUrl(text);
+
     public static Uri? CheckUrl(string text)
     {
         if (text.StartsWith('/'))

@@ -97,7 +97,7 @@ public static class XFleetTable
         SuitsAnyCommand = true,
     });
 
-    public static XFleetSetting<Uri> Check { get; } = Add<Uri>(new("Check", CheckUrl)
+    public static XFleetSetting<Uri> Check { get; } = Add<Uri>(new("Check", CheckUrlOrNone)
     {
         Expected = "a URL such as http://:8080/health",
         HasUrl = true,

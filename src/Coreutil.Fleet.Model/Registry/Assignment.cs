@@ -19,6 +19,9 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
     /// <summary>The sorted names of the units with <see cref="Job.IsDeployed"/>. An engine of 0.7.0 names none.</summary>
     public ImmutableArray<string> Deployed { get; init; } = [];
 
+    /// <summary>The units that a deployment has given a new file, and whose <see cref="ServiceSettings.TrialRoute"/> must answer.</summary>
+    public ImmutableArray<string> OnTrial { get; init; } = [];
+
     /// <summary>The data of the strict services, which wait if it has vanished.</summary>
     public ImmutableArray<RecordedCopy> Copies { get; init; } = [];
 
@@ -33,6 +36,9 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
 
     /// <summary>The <see cref="Records.Preview.Id"/> of each unit that belongs to a preview.</summary>
     public ImmutableDictionary<string, string> Previews { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>The hash tells the new file from the old one, which runs until the agent has replaced it.</summary>
+    public bool IsOnTrial(string name, string hash) => OnTrial.Contains(name) && Units.Any(unit => (unit.Name, unit.Hash) == (name, hash));
 }
 
 /// <summary>A unit that should be on a machine, with the hash of its unit file.</summary>

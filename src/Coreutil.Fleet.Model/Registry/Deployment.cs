@@ -116,6 +116,9 @@ public sealed record DeployPlan(
     /// <summary>The units that get a stand-in as their extra instance, or null.</summary>
     public string[]? StandIns { get; init; }
 
+    /// <summary>The hashes of the new files whose <see cref="ServiceSettings.TrialRoute"/> must answer, or null.</summary>
+    public string[]? TrialFiles { get; init; }
+
     /// <summary>The highest <c>DeployTimeoutSec=</c> of the old and the new files, so that a client knows how long to wait.</summary>
     public TimeSpan? LongestTimeout { get; init; }
 

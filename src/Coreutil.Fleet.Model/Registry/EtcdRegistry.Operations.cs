@@ -9,6 +9,18 @@ namespace Coreutil.Fleet.Registry;
 // The writes of deployments, drains, moves and restarts.
 public sealed partial class EtcdRegistry
 {
+    public Task NoteForcedStopAsync(ForcedStop stop, CancellationToken cancel)
+    {
+        string json = JsonSerializer.Serialize(stop, OperationJson.Default.ForcedStop);
+        return keys.SetAsync(paths.ForcedStop(stop.Unit, stop.Machine), json, new(Ttl: ForcedStop.Kept), cancel);
+    }
+
+    public async Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel) =>
+    [
+        .. (await keys.ListFilesAsync(paths.ForcedStops, cancel)).OrderBy(node => node.ModifiedIndex)
+            .Select(node => OperationJson.TryRead(node.Value, OperationJson.Default.ForcedStop)).OfType<ForcedStop>(),
+    ];
+
     private const int Writers = 16;
 
     /// <summary>An operation that no engine has admitted in this time must not surprise anybody later.</summary>

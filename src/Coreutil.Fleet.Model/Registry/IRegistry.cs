@@ -168,6 +168,11 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Returns the former machines of all units, in the order in which they were left.</summary>
     Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel);
 
+    Task NoteForcedStopAsync(ForcedStop stop, CancellationToken cancel);
+
+    /// <summary>Returns the recent stops that had to kill their unit: the last one of each unit on each machine.</summary>
+    Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel);
+
     /// <summary>Registers a machine and returns the index of the write. Returns null if a live machine already has this ID.</summary>
     Task<ulong?> RegisterMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel);
 

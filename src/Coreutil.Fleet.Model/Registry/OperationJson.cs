@@ -36,6 +36,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(MachineVitals))]
 [JsonSerializable(typeof(AlertLedger))]
 [JsonSerializable(typeof(Withdrawal))]
+[JsonSerializable(typeof(ForcedStop))]
 public sealed partial class OperationJson : JsonSerializerContext
 {
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>

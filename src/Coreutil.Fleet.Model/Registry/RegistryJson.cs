@@ -360,6 +360,11 @@ public static class RegistryJson
             json.WriteStrings("deployed", assignment.Deployed);
         }
 
+        if (!assignment.OnTrial.IsEmpty)
+        {
+            json.WriteStrings("onTrial", assignment.OnTrial);
+        }
+
         if (!assignment.Preparations.IsEmpty)
         {
             json.WritePropertyName("prepare");
@@ -384,6 +389,7 @@ public static class RegistryJson
         Leaving = ReadNames(root, "leaving") ?? [],
         Finished = ReadNames(root, "finished") ?? [],
         Deployed = ReadNames(root, "deployed") ?? [],
+        OnTrial = ReadNames(root, "onTrial") ?? [],
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
         Copies = root.TryGetProperty("copies", out var copies) ? copies.Deserialize(OperationJson.Default.RecordedCopies) : [],
         Disk = Text(root, "disk"),

@@ -176,6 +176,11 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>It lies beside the departures, where a worker may write. No unit's name has a comma.</summary>
     public string FormerMachine(string name, string machineId) => $"{Departures}/{name},{machineId}";
 
+    public string ForcedStops => $"{Root}/x-forced-stops";
+
+    /// <summary>Exists for a while after the machine had to kill the unit.</summary>
+    public string ForcedStop(string name, string machineId) => $"{ForcedStops}/{name},{machineId}";
+
     public string Move => $"{Root}/x-moves/current";
 
     public string Preparations => $"{Root}/x-preparations/current";

@@ -18,6 +18,12 @@ public static class PreviousRelease
     /// <remarks>Its presence also tells a lease of coreutil from one of fleet 1.0.</remarks>
     public const string RevisionMember = "x-revision";
 
+    /// <summary>
+    /// True if a machine with this version refuses to scale or deploy a file with <c>Check=none</c>. Beside such a machine that line is
+    /// refused, and no deployment requests a route, because its user could not decline.
+    /// </summary>
+    public static bool RefusesCheckNone(string version) => version == Version;
+
     /// <summary>The second line of a proxy's unit. After a downgrade, the previous release cuts off an ingress without it.</summary>
     public const string ProxyUnitLine = "# Revision 7";
 

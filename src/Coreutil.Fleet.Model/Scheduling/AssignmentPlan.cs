@@ -47,6 +47,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
                 Disk = snapshot.Machines[id].Disk,
                 Reboot = after.Drains.GetValueOrDefault(id)?.Reboot is { Stage: RebootStage.Ordered } mark ? mark.Instance : null,
                 Preparations = [.. preparations[id]],
+                OnTrial = RouteTrials.Select(units, id, after),
                 Previews = units.Where(job => snapshot.FindPreviewOf(job) is not null)
                     .ToImmutableDictionary(job => job.Name, job => snapshot.FindPreviewOf(job)!.Id),
                 Copies = [.. copies.OrderBy(copy => copy.Unit, StringComparer.Ordinal)],
@@ -104,7 +105,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// True if the machine already has these orders. Units that have left since then do not matter to the machine, so they are not worth a write.
     /// </summary>
     private static bool IsTold(Assignment? told, Assignment wanted) =>
-        told is not null
+        told is not null && told.OnTrial.SequenceEqual(wanted.OnTrial)
         && (told.IsStandby, told.Epoch, told.Disk, told.Reboot) == (wanted.IsStandby, wanted.Epoch, wanted.Disk, wanted.Reboot)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
         && told.Deployed.SequenceEqual(wanted.Deployed)

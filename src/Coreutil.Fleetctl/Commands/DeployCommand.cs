@@ -71,28 +71,23 @@ internal static class DeployCommand
             var context = output.ForMessages(parsed, session.Context);
             using var shipment = new Shipment(api, context, parsed.GetValue(pushesImages));
             shipment.Pins.SkipsBuilds = parsed.GetValue(skipsBuilds);
-            var run = new DeployRun(api, context);
-            string[] addresses = [];
+            var run = new DeployRun(api, context) { Units = units };
             try
             {
                 int code = await run.RunAsync(await new DeployShipping(api, context, shipment).RunAsync(units, request, cancel), cancel);
-                addresses = code == ExitCode.Success && !request.IsDryRun ? await TellResultsAsync(api, context, units, cancel) : [];
+                await (code == ExitCode.Success && !request.IsDryRun ? TellBackupsAsync(api, context, units, cancel) : Task.CompletedTask);
                 return code;
             }
             finally
             {
-                await session.Context.Out.WriteAsync(output.IsJson(parsed) ? run.FormatJson(request.IsDryRun, addresses) : "");
+                await session.Context.Out.WriteAsync(output.IsJson(parsed) ? run.FormatJson(request.IsDryRun) : "");
             }
         }
     }
 
-    /// <summary>Returns the addresses that are served.</summary>
-    private static async Task<string[]> TellResultsAsync(
-        IFleetApi api, AppletContext context, List<LocalUnit> units, CancellationToken cancel)
+    private static Task TellBackupsAsync(IFleetApi api, AppletContext context, List<LocalUnit> units, CancellationToken cancel)
     {
-        string[] addresses = await RouteReport.TellAsync(api, context, units, cancel);
         var backedUp = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Backup") is { Length: > 0 });
-        await FirstBackups.TellAsync(api, context, [.. backedUp.Select(unit => unit.Name)], cancel);
-        return addresses;
+        return FirstBackups.TellAsync(api, context, [.. backedUp.Select(unit => unit.Name)], cancel);
     }
 }

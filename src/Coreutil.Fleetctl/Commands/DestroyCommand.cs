@@ -147,6 +147,8 @@ internal static class DestroyCommand
 
     private static async Task<int> EndPreviewAsync(IFleetApi api, AppletContext context, AppUnits app, string id, CancellationToken cancel)
     {
+        var kills = new KillReport(api, context);
+        await kills.UpdateAsync(cancel);
         var first = await new WaitingLine(api, context).SendAsync(() => EndAsync(cancel), cancel);
         if (first.IsRemoved && (await api.Operations.ListAppsAsync(cancel)).Any(other => other.Name == app.Name))
         {
@@ -157,6 +159,7 @@ internal static class DestroyCommand
             .UntilAsync(EndAsync, one => one.IsRemoved ? null : "the preview is being removed", _timeout, cancel);
         await context.Out.WriteAsync(string.Concat(app.Select([]).Select(unit => $"Destroyed {unit}\n")));
         context.Error.Note(end.Warnings);
+        await kills.UpdateAsync(cancel);
         await context.Error.WriteLineAsync($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
         await TellStayingAsync(context, await FindStayingAsync(api, app.Name, units: [], cancel));
         return ExitCode.Success;

@@ -104,7 +104,7 @@ internal sealed class RebootCommand(FleetctlSession session)
     private async Task FollowAsync(IFleetApi api, string id, ImmutableArray<MachineEntry> machines, CancellationToken cancel)
     {
         // The engine enforces the real limits.
-        var follower = new OperationFollower(Context, Advice, TimeSpan.FromDays(1))
+        var follower = new OperationFollower(api, Context, Advice, TimeSpan.FromDays(1))
         {
             OnStep = step => Context.Out.WriteLineAsync(step.Action switch
             {

@@ -90,6 +90,8 @@ internal static class ReverseCommand
             }
         }
 
+        var kills = new KillReport(api, context);
+        await (request.Policy.IsNotWaiting ? Task.CompletedTask : kills.UpdateAsync(cancel));
         var sent = await UnitTargets.SetAsync(api, context, moving, request.TargetState, request.Verb, cancel);
         var loaded = known.Where(unit => request.Verb == "stop" && unit.DesiredState == "loaded" && !sent.Contains(unit.Name));
         foreach (var unit in loaded)
@@ -126,7 +128,10 @@ internal static class ReverseCommand
 
         var waiter = new UnitWaiter(api, context);
         var awaited = sent.Except(request.Verb == "stop" ? await FindUnpreparedAsync(api, known, cancel) : []);
-        if (!await waiter.TryAllAsync(awaited, name => waiter.WaitForStateAsync(name, request.TargetState, request.Policy, cancel), cancel))
+        bool areDown =
+            await waiter.TryAllAsync(awaited, name => waiter.WaitForStateAsync(name, request.TargetState, request.Policy, cancel), cancel);
+        await kills.UpdateAsync(cancel);
+        if (!areDown)
         {
             return ExitCode.Failure;
         }

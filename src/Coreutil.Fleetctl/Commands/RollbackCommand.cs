@@ -114,15 +114,15 @@ internal static class RollbackCommand
 
         string[]? selected = word is null ? null : [.. Select(deployment, word, request.App).Select(change => change.Unit).Distinct()];
         request = request with { App = deployment.Plan.App, Undoes = deployment.Number, Units = selected };
-        string? warning = FindWarning(deployment, word);
-        return await new DeployRun(api, context) { Warning = warning, Send = api.Operations.RollBackAsync }.RunAsync(request, cancel);
+        string? note = FindNote(deployment, word);
+        return await new DeployRun(api, context) { Note = note, Send = api.Operations.RollBackAsync }.RunAsync(request, cancel);
     }
 
     /// <summary>
-    /// Warns the user of "deploy || rollback". Refused files may never have reached the cluster, so nothing shows whether there were
+    /// Informs the user of "deploy || rollback". Refused files may never have reached the cluster, so nothing shows whether there were
     /// any. Only a user who gives the number certainly means this deployment.
     /// </summary>
-    private static string? FindWarning(Deployment undone, string? word)
+    private static string? FindNote(Deployment undone, string? word)
     {
         if (word == $"{undone.Number}" || undone.Progress is not { Phase: OperationPhase.Done, Error: null })
         {

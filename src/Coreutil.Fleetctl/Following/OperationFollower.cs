@@ -10,10 +10,12 @@ internal delegate Task<OperationStatus> StatusReader(CancellationToken cancel);
 /// <summary>Follows an operation of any kind to its end. It decides nothing: the result is that of the engine.</summary>
 /// <param name="advice">Tells the user how the operation goes on if fleetctl ends early.</param>
 /// <param name="timeout">fleetctl gives up if the operation makes no progress for this time.</param>
-internal sealed class OperationFollower(AppletContext context, string advice, TimeSpan timeout)
+internal sealed class OperationFollower(IFleetApi api, AppletContext context, string advice, TimeSpan timeout)
 {
     private static readonly TimeSpan _abortTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _drainTimeout = ServiceSettings.LongestDrain + TimeSpan.FromMinutes(1);
+
+    public KillReport Kills { get; } = new(api, context);
 
     /// <summary>Called once for each finished step.</summary>
     public Func<OperationStep, Task> OnStep { get; init; } = _ => Task.CompletedTask;
@@ -31,11 +33,11 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     public bool IncludesCurrent { get; init; }
 
     /// <summary>True if the cluster has an engine for all operations. The folder Older has the ways for a cluster with fleet 1.0.</summary>
-    public static async Task<bool> IsOfferedAsync(IFleetApi api, CancellationToken cancel) =>
-        await api.ReadAvailabilityAsync(cancel) is { HasOperations: true };
+    public static async Task<bool> IsOfferedAsync(IFleetApi cluster, CancellationToken cancel) =>
+        await cluster.ReadAvailabilityAsync(cancel) is { HasOperations: true };
 
     /// <summary>Begins an operation and follows it. If fleetctl is interrupted or gives up, it ends with its present step.</summary>
-    public async Task<OperationStatus> RunAsync(IFleetApi api, OperationRequest request, CancellationToken cancel)
+    public async Task<OperationStatus> RunAsync(OperationRequest request, CancellationToken cancel)
     {
         var operations = api.Operations;
         request = request with { Id = Guid.NewGuid().ToString("N") };
@@ -56,6 +58,7 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
     public async Task<OperationStatus> FollowAsync(StatusReader read, CancellationToken cancel)
     {
         var told = new HashSet<string>(StringComparer.Ordinal);
+        await Kills.UpdateAsync(cancel);
         OperationStatus? seen = null;
         while (seen is not { IsOver: true })
         {
@@ -75,6 +78,8 @@ internal sealed class OperationFollower(AppletContext context, string advice, Ti
 
                 await OnStep(step);
             }
+
+            await Kills.UpdateAsync(cancel);
         }
 
         return seen;

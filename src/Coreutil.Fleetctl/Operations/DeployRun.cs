@@ -8,6 +8,7 @@ using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 
@@ -22,12 +23,16 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     // What the cluster has answered so far.
     private Deployment? _answer;
     private OperationStatus? _end;
+    private RouteVerdict _routes = RouteVerdict.None;
 
     /// <summary>True: a deployment without steps prints nothing.</summary>
     public bool IsQuietIfIdle { get; init; }
 
     /// <summary>Is printed before a plan that changes something.</summary>
-    public string? Warning { get; init; }
+    public string? Note { get; init; }
+
+    /// <summary>The deployment is done only if the routes of these units are served.</summary>
+    public IReadOnlyCollection<LocalUnit> Units { get; init; } = [];
 
     /// <summary>Sends the request, if it is no ordinary deployment.</summary>
     public Func<DeployRequest, CancellationToken, Task<Deployment>>? Send { get; init; }
@@ -72,12 +77,14 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             await TellDataAsync(deployment, request, cancel);
             await CheckAsync(deployment, cancel);
             await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
+            await JudgeRoutesAsync(request, cancel);
+            await TellRoutesAsync(subject: "the units have these files");
             return ExitCode.Success;
         }
 
-        if (Warning is not null)
+        if (Note is not null)
         {
-            await context.Error.WriteLineAsync($"WARNING: {Warning}");
+            context.Error.Note(Note);
         }
 
         string[][] rows = [["UNIT", "CHANGE", "FROM", "TO"], .. RowsOf(deployment.Plan)];
@@ -109,7 +116,9 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             return ExitCode.Failure;
         }
 
-        await context.Out.WriteLineAsync($"Deployment {deployment.Number} is done.");
+        await JudgeRoutesAsync(request, cancel);
+        await context.Out.WriteAsync(_routes.Faults is [] ? $"Deployment {deployment.Number} is done.\n" : "");
+        await TellRoutesAsync(subject: $"deployment {deployment.Number} has brought its files");
         return ExitCode.Success;
     }
 
@@ -122,7 +131,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         string advice = $"Deployment {number} continues in the cluster: see 'fleetctl history', or abort it with {deployment.AbortHint}.";
         var waits = new WaitReport(
             context, reason => TellCauseAsync(reason, limit => FailureReport.ReadAsync(api, plan, reason, limit), cancel));
-        var follower = new OperationFollower(context, advice, TimeoutOf(plan))
+        var follower = new OperationFollower(api, context, advice, TimeoutOf(plan))
         {
             FindAdvice = status => CanAbort(status) ? null : $"Deployment {number} continues in the cluster: see 'fleetctl history'.",
             HasNews = waits.HasNews,
@@ -158,7 +167,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     }
 
     /// <summary>Returns the line of <c>-o json</c>, or nothing if the cluster has made no plan.</summary>
-    public string FormatJson(bool isDryRun, string[] addresses)
+    public string FormatJson(bool isDryRun)
     {
         if (_answer is not var (number, plan, _))
         {
@@ -168,14 +177,15 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         bool hasBegun = plan.HasChanges && !isDryRun;
         string withoutRun = plan.HasChanges ? "planned" : "unchanged";
         var changes = RowsOf(plan).Select(row => new JsonObject { ["unit"] = row[0], ["change"] = row[1] });
+        var phase = _routes.Faults is [] ? _end?.Phase ?? OperationPhase.Running : OperationPhase.Halted;
         var result = new JsonObject
         {
             ["app"] = plan.App,
             ["number"] = hasBegun ? number : null,
-            ["state"] = hasBegun ? $"{_end?.Phase ?? OperationPhase.Running}".ToLowerInvariant() : withoutRun,
-            ["error"] = _end?.Reason?.Text,
+            ["state"] = hasBegun ? $"{phase}".ToLowerInvariant() : withoutRun,
+            ["error"] = _end?.Reason?.Text ?? _routes.Faults.FirstOrDefault(),
             ["changes"] = new JsonArray([.. changes]),
-            ["addresses"] = OutputOption.ArrayOf(addresses),
+            ["addresses"] = OutputOption.ArrayOf(_routes.Served.Select(address => address.Url).ToArray()),
             ["expires"] = ListCommand.OrNull(ListCommand.TimeText(_answer.Expires)),
         };
         return $"{result.ToJsonString()}\n";
@@ -200,6 +210,27 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         catch (FleetApiException)
         {
             return false;
+        }
+    }
+
+    private async Task JudgeRoutesAsync(DeployRequest request, CancellationToken cancel) =>
+        _routes = request.IsDryRun ? RouteVerdict.None : await RouteReport.JudgeAsync(api, context, Units, cancel);
+
+    /// <exception cref="FleetApiException">A route is not served. The new files stay, because the old ones would lack the same.</exception>
+    private async Task TellRoutesAsync(string subject)
+    {
+        context.Error.Note(_routes.Notes);
+        foreach (var (url, ingresses) in _routes.Served)
+        {
+            await context.Out.WriteLineAsync($"{url} is served by {ingresses}");
+        }
+
+        if (_routes.Faults is not [])
+        {
+            throw new FleetApiException($"{subject}, but {string.Join('\n', _routes.Faults)}")
+            {
+                Advice = "The files stay. Remove the cause, then deploy again to see that the address works.",
+            };
         }
     }
 
@@ -251,7 +282,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             return;
         }
 
-        var follower = new OperationFollower(context, "Nothing was changed.", deployment.Plan.Pace.Timeout + _margin);
+        var follower = new OperationFollower(api, context, "Nothing was changed.", deployment.Plan.Pace.Timeout + _margin);
         _end = await follower.FollowAsync(limit => api.Operations.ReadAsync(id, limit), cancel);
         if (_end.Reason is { } reason)
         {
@@ -271,7 +302,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         await AdmissionCheck.WarnAsync(context, end.Warnings);
         foreach (string route in end.OpenRoutes ?? [])
         {
-            await context.Error.WriteLineAsync($"WARNING: {route} is open to everyone until a deployment with its password succeeds.");
+            await context.Error.WriteLineAsync($"{route} is open to everyone until a deployment with its password succeeds.");
         }
 
         foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))

@@ -47,7 +47,7 @@ public sealed class MoveRun(
     public async Task<int> RebalanceAsync(int most)
     {
         var follower = Follow("The rebalance ends with the present move.", _ => true);
-        var status = await follower.RunAsync(api, new(OperationKind.Rebalance) { Count = most, Limits = limits }, cancel);
+        var status = await follower.RunAsync(new(OperationKind.Rebalance) { Count = most, Limits = limits }, cancel);
         if (status.Reason is not { } reason)
         {
             return status.Steps.Length;
@@ -62,7 +62,7 @@ public sealed class MoveRun(
 
     private static string Legend(string? id, ImmutableArray<MachineEntry> machines) => MachineLegend.Of($"{id}", machines, isFull: false);
 
-    private OperationFollower Follow(string advice, Func<OperationStep, bool> isOwn) => new(context, advice, limits.Timeout + _margin)
+    private OperationFollower Follow(string advice, Func<OperationStep, bool> isOwn) => new(api, context, advice, limits.Timeout + _margin)
     {
         IncludesCurrent = true,
         OnStatus = status =>

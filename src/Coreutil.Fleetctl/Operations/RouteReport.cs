@@ -3,55 +3,45 @@ using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
 
 namespace Coreutil.Fleetctl.Operations;
 
-/// <summary>Ends a deployment with the addresses of its routes, or with what they still lack.</summary>
+/// <param name="Served">Each address that works, with the addresses of its ingresses.</param>
+/// <param name="Faults">A sentence for each route that fails its visitors.</param>
+/// <param name="Notes">What is amiss although no route fails.</param>
+internal sealed record RouteVerdict((string Url, string Ingresses)[] Served, string[] Faults, string[] Notes)
+{
+    public static RouteVerdict None { get; } = new([], [], []);
+}
+
+/// <summary>Finds out at the end of a deployment whether its routes are served, and what they lack.</summary>
 internal static class RouteReport
 {
     private const string NoIngress = "no machine has an ingress: give one --ingress in 'coreutil setup' or 'coreutil node'";
     private static readonly TimeSpan _certificateTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>The time in which an ingress loads a certificate that has come, and tries a new instance.</summary>
-    private static readonly TimeSpan _ingressTimeout = TimeSpan.FromSeconds(5);
+    /// <summary>The time in which an ingress starts, loads a certificate that has come, and tries a new instance.</summary>
+    private static readonly TimeSpan _ingressTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Returns the addresses that are served.</summary>
-    public static async Task<string[]> TellAsync(
+    public static async Task<RouteVerdict> JudgeAsync(
         IFleetApi api, AppletContext context, IEnumerable<LocalUnit> units, CancellationToken cancel)
     {
         var services = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Route") is not null)
             .Select(unit => Instance.ServiceOf(unit.Name)).ToHashSet(StringComparer.Ordinal);
         if (services.Count == 0)
         {
-            return [];
+            return RouteVerdict.None;
         }
 
         var (routes, ingresses) = await WaitForCertificatesAsync(api, context, services, cancel);
-        foreach (var broken in ingresses.Where(ingress => ingress.Error is not null))
-        {
-            await context.Error.WriteLineAsync($"WARNING: the ingress on {broken.Ip}: {broken.Error}");
-        }
-
-        var served = new List<string>();
-        foreach (var route in routes)
-        {
-            var now = context.Time.GetUtcNow();
-            foreach (string problem in ProblemsOf(route, ingresses, now))
-            {
-                await context.Error.WriteLineAsync($"WARNING: {route.Url}: {PlainText.Of(problem)}");
-            }
-
-            var serving = ingresses.Where(ingress => CouldServe(ingress, route, now)).Except(FindLate(route, ingresses, now));
-            foreach (var same in serving.GroupBy(ingress => UrlOf(route, ingress), ingress => ingress.Ip))
-            {
-                await context.Out.WriteLineAsync($"{same.Key} is served by {string.Join(", ", same.Order(StringComparer.Ordinal))}");
-                served.Add(same.Key);
-            }
-        }
-
-        return [.. served];
+        string[] stopped = routes.Any(route => route.Healthy == 0) ? await FindStoppedAsync(api, cancel) : [];
+        var byStop = routes.ToLookup(route => route.Healthy == 0 && stopped.Contains(route.Service));
+        var verdict = Judge([.. byStop[false]], ingresses, context.Time.GetUtcNow());
+        var notes = byStop[true].Select(route => $"{route.Url} is not served until you start {route.Service}.");
+        return verdict with { Notes = [.. verdict.Notes, .. notes] };
     }
 
     /// <summary>Returns all that the route lacks, and its warnings.</summary>
@@ -68,6 +58,41 @@ internal static class RouteReport
             late.Length > 0 && !isClosed ? $"the ingress on {late} does not serve it yet" : null,
         ];
         return problems.OfType<string>();
+    }
+
+    /// <summary>
+    /// A route works if each running ingress serves it, and there is one. An ingress that does not run fails no route beside another
+    /// one, like a machine that is down: it has its alert, and no deployment changes it.
+    /// </summary>
+    private static RouteVerdict Judge(RouteRow[] routes, IngressRow[] ingresses, DateTimeOffset now)
+    {
+        string[] broken = [.. ingresses.Where(one => one.Error is not null).Select(one => $"the ingress on {one.Ip} fails: {one.Error}")];
+        var (served, faults, notes) = (new List<(string, string)>(), new List<string>(), new List<string>());
+        foreach (var route in routes)
+        {
+            IngressRow[] late = [.. FindLate(route, ingresses, now)];
+            IngressRow[] serving = [.. ingresses.Where(ingress => CouldServe(ingress, route, now)).Except(late)];
+            var addresses = serving.GroupBy(ingress => UrlOf(route, ingress), ingress => ingress.Ip);
+            served.AddRange(addresses.Select(same => (same.Key, string.Join(", ", same.Order(StringComparer.Ordinal)))));
+            var problems = ProblemsOf(route, ingresses, now).Select(PlainText.Of);
+            if (serving.Length > 0 && late.Length == 0)
+            {
+                notes.AddRange(problems.Select(problem => $"{route.Url}: {problem}").Concat(broken));
+            }
+            else
+            {
+                faults.Add($"{route.Url} does not work: {string.Join("; ", problems.Concat(broken))}");
+            }
+        }
+
+        return new([.. served], [.. faults], [.. notes.Distinct()]);
+    }
+
+    /// <summary>Returns the services of which no unit is launched. That is their user's order, which a deployment keeps.</summary>
+    private static async Task<string[]> FindStoppedAsync(IFleetApi api, CancellationToken cancel)
+    {
+        var services = (await api.ListUnitsAsync(cancel)).GroupBy(unit => Instance.ServiceOf(unit.Name));
+        return [.. services.Where(units => units.All(unit => unit.DesiredState != "launched")).Select(units => units.Key)];
     }
 
     private static string? CertificateProblemOf(RouteRow route) => IsWaiting(route) ? "its certificate has not come yet" : route.Error;
@@ -97,7 +122,7 @@ internal static class RouteReport
     private static async Task<(RouteRow[] Routes, IngressRow[] Ingresses)> WaitForCertificatesAsync(
         IFleetApi api, AppletContext context, HashSet<string> services, CancellationToken cancel)
     {
-        var watch = new OperationWatch(context, "The deployment is done. 'fleetctl status' shows its routes.");
+        var watch = new OperationWatch(context, "The units have their files. 'fleetctl status' shows its routes.");
         using var step = context.Progress?.Begin(() => "Waiting for certificates");
         var certifiedAfter = TimeSpan.Zero;
         for (var pause = new PollPause(context.Time); ; await pause.TakeAsync(cancel))
@@ -112,7 +137,8 @@ internal static class RouteReport
             }
 
             bool hasLate = routes.Any(route => FindLate(route, ingresses, context.Time.GetUtcNow()).Any());
-            if (!hasLate || pause.Waited > certifiedAfter + _ingressTimeout)
+            bool isStarting = ingresses.Any(ingress => ingress.Error == IngressState.Starting);
+            if (!(hasLate || isStarting) || pause.Waited > certifiedAfter + _ingressTimeout)
             {
                 return (routes, ingresses);
             }

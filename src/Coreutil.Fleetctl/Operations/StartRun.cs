@@ -4,12 +4,16 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Operations;
 
 /// <summary>Prints the steps of a restart or a scale with the lines of <c>start</c>, <c>stop</c> and <c>destroy</c>.</summary>
 internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy policy, CancellationToken cancel)
 {
+    /// <summary>Five minutes, which is the usual timeout of a step.</summary>
+    private const int StopAttempts = 150;
+
     private readonly UnitWaiter _waiter = new(api, context);
     private readonly DataWarnings _data = new(api, context);
     private OperationStatus? _status;
@@ -22,14 +26,35 @@ internal sealed class StartRun(IFleetApi api, AppletContext context, WaitPolicy 
         string advice = isRestart
             ? "A unit that has stopped starts again. The remaining units were not restarted."
             : "The instances that exist start as soon as they can.";
-        var follower = new OperationFollower(context, advice, FindTimeout(isRestart))
+        var follower = new OperationFollower(api, context, advice, FindTimeout(isRestart))
         {
             OnStatus = status => NoteAsync(status, request),
             OnStep = isRestart ? TellRestartAsync : TellScaleAsync,
         };
-        if ((await follower.RunAsync(api, request with { Wait = policy.Watch }, cancel)).Reason is { } reason)
+        var end = await follower.RunAsync(request with { Wait = policy.Watch }, cancel);
+        if (end.Reason is { } reason)
         {
             await FailAsync(reason, advice);
+        }
+
+        string[] destroyed = [.. end.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => step.Unit)];
+        if (destroyed.Length > 0 && !policy.IsNotWaiting)
+        {
+            await Task.WhenAll(destroyed.Select(WaitForStopAsync));
+            await follower.Kills.UpdateAsync(cancel);
+        }
+    }
+
+    /// <summary>A scale ends before its surplus instances are down. The wait has a limit, because their machine may not answer.</summary>
+    private async Task WaitForStopAsync(string unit)
+    {
+        try
+        {
+            await _waiter.WaitForStopAsync(unit, policy.Attempts > 0 ? policy : policy with { Attempts = StopAttempts }, cancel);
+        }
+        catch (UnitWaitException)
+        {
+            context.Error.Note($"{unit} is still stopping. {Hint.Of("logs", unit)} will show how it has ended.");
         }
     }
 

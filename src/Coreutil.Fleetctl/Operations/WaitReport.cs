@@ -38,7 +38,7 @@ internal sealed class WaitReport(AppletContext context, Func<OperationReason, Ta
         foreach (string route in FindNewlyDown(status))
         {
             _toldRoutes.Add(route);
-            await context.Error.WriteLineAsync($"WARNING: {route} is down, because it has no healthy instance.");
+            await context.Error.WriteLineAsync($"{route} is down, because it has no healthy instance.");
         }
 
         foreach (string route in _toldRoutes.Except(DownIn(status)).ToArray())

@@ -68,8 +68,9 @@ internal sealed class JobRequests(UnitSupervisor supervisor)
 
         return await supervisor.AskAsync(_ =>
         {
+            var last = UnitRow.Of(supervisor.Units.Find(name), name);
             supervisor.Unload(name);
-            return new UnitdReply();
+            return new UnitdReply { Units = [last] };
         });
 
         Job? QueueStop() => supervisor.Units.Find(name) is null ? null : supervisor.Units.Enqueue(name, JobKind.Stop).Job;

@@ -1,4 +1,5 @@
 using Coreutil.Supervisor.Jobs;
+using Coreutil.Supervisor.Machine;
 using Coreutil.Supervisor.Units;
 using Coreutil.Units;
 
@@ -40,8 +41,11 @@ public sealed record UnitRow(string Name, string LoadState, string ActiveState, 
             IsRestartClean = unit is ProcessUnit { IsRestartClean: true },
             LastStart = unit?.LastStart ?? StartResult.Pending,
             WasSkipped = unit is { WasSkipped: true },
-            Run = unit is ProcessUnit service ? new(service.Times.InactiveExit?.Time, service.MainExit?.ShellCode ?? 0) : null,
+            Run = unit is ProcessUnit service ? LastRunOf(service) : null,
             Timer = unit is TimerUnit timer ? new(timer.LastTrigger, timer.NextElapse) : null,
         };
     }
+
+    private static LastRun LastRunOf(ProcessUnit service) =>
+        new(service.Times.InactiveExit?.Time, service.MainExit?.ShellCode ?? 0) { HasTimedOut = service.Result == ServiceResult.Timeout };
 }

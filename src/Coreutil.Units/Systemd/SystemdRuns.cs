@@ -25,7 +25,10 @@ internal sealed class SystemdRuns(SystemdBus bus, SystemdOptions options, TimePr
 
         var main = await bus.ReadPropertiesAsync(path, "Service", cancel);
         int status = main["ExecMainStatus"].GetInt32();
-        return new(began, main["ExecMainCode"].GetInt32() is Killed or Dumped ? LastRun.BySignal + status : status);
+        return new(began, main["ExecMainCode"].GetInt32() is Killed or Dumped ? LastRun.BySignal + status : status)
+        {
+            HasTimedOut = main["Result"].GetString() == "timeout",
+        };
     }
 
     public async Task<bool> WasSkippedAsync(string name, DateTimeOffset requested, CancellationToken cancel)

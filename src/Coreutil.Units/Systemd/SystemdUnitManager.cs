@@ -110,7 +110,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         }
     }
 
-    public async Task UnloadAsync(string name, CancellationToken cancel)
+    public async Task<LastRun> UnloadAsync(string name, CancellationToken cancel)
     {
         await IgnoreUnknownAsync(() => _calls.StopAsync(name, cancel), "stop", name);
         bool isDown = await IsDownWithinAsync(name, _stopPatience, cancel);
@@ -126,6 +126,9 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
             throw new SystemdException($"{name} is still stopping: its file is removed when it is down");
         }
 
+        // systemd keeps the last run only of a unit that has failed.
+        var rows = await CallAsync("read the state of", name, () => _calls.ListAsync([name], cancel));
+        var last = rows is [{ State.Activity: Activity.Failed }] ? await ReadLastRunAsync(name, cancel) : default;
         await CallAsync("unlink", name, () => _calls.DisableRuntimeAsync(name, cancel));
         await ResetFailedAsync(name, cancel);
         _starts.Jobs.Remove(name);
@@ -135,6 +138,7 @@ public sealed class SystemdUnitManager : IUnitManager, IDisposable
         File.Delete(PathOf(name));
         _watched.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
         _lastChanges.TryRemove(SystemdManagerCalls.ObjectPath(name), out _);
+        return last;
     }
 
     public Task ReloadAsync(CancellationToken cancel) => CallAsync("reload unit files", "", () => _calls.ReloadAsync(cancel));

@@ -109,6 +109,7 @@ public sealed class ContainerUnitTests
         await CheckCommandsAsync();
         await MoveTagsAndRollBackAsync();
         await CheckCareAsync();
+        await CheckKillsAsync();
         await CheckEtcdAtBridgeAsync(engine == "Podman" ? _member : _worker);
     }
 
@@ -160,6 +161,20 @@ public sealed class ContainerUnitTests
             tar -c * | docker load && docker tag localhost/other:1 web
             """);
         await SaysAsync($"! {Deploy}", "is for s390x, and the machines have");
+    }
+
+    /// <summary>The first process of a container ignores a signal for which it has no handler.</summary>
+    private async Task CheckKillsAsync()
+    {
+        await _member.ShellAsync($"""
+            set -e; mkdir /busy; cd /busy
+            printf '%s\n' [Container] Image={Registry}/db 'Exec=sleep 1d' StopTimeout=1 [X-Fleet] ImageLogin=registry >box.container
+            printf '%s\n' [Service] "ExecStart=/bin/sh -c 'trap \"\" TERM; sleep 1d'" TimeoutStopSec=1 >plain.service
+            fleetctl deploy --wait 1s /busy
+            """);
+        await SaysAsync("fleetctl restart plain 2>&1", "plain.service on", "raise TimeoutStopSec=");
+        await SaysAsync("fleetctl unload box plain 2>&1", "raise StopTimeout=", "raise TimeoutStopSec=");
+        await _member.ShellAsync("fleetctl destroy box plain");
     }
 
     private async Task MoveTagsAndRollBackAsync()

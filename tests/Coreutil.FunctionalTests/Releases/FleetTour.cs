@@ -101,6 +101,7 @@ internal static class FleetTour
             GET /fleet/v1/x-usage
             GET /fleet/v1/x-local
             DELETE /fleet/v1/x-alerts
+            GET /fleet/v1/x-forced-stops
             GET /fleet/v1/x-former-machines
             GET /metrics
             GET /x-page.css

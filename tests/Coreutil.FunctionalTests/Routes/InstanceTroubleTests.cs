@@ -46,7 +46,7 @@ public sealed class InstanceTroubleTests
         await WriteUnitAsync(member, "coreutil paas-monitor", "Port=21000\nCheck=/status");
         await member.ShellAsync($"fleetctl drain n1 && ip rule add {Firewall}");
 
-        string deployed = await member.ShellAsync("fleetctl deploy --wait 0s /web.service 2>&1");
+        string deployed = await member.ShellAsync("! fleetctl deploy --wait 0s /web.service 2>&1");
 
         Assert.Contains("web.service cannot be reached at 10.0.0.2:21000 by the ingress on 10.0.0.1", deployed, StringComparison.Ordinal);
         Assert.DoesNotContain("is served by", deployed, StringComparison.Ordinal);

@@ -19,7 +19,7 @@ public sealed class OutageTests : IAsyncDisposable
         web sick
         printf '%s\n' [Service] 'ExecStart=/bin/sleep 62' Restart=always >worker.service
         fleetctl deploy --wait 0s *.service
-        web secure Route=https://secure
+        web secure Route=https://secure RouteCertificate=unset
         printf '%s\n' [Service] Type=oneshot 'ExecStart=/bin/sleep 1d' >stuck.service
         printf '%s\n' [Timer] OnCalendar=minutely AccuracySec=1 [X-Fleet] MachineOf=stuck.service >stuck.timer
         """;
@@ -27,7 +27,8 @@ public sealed class OutageTests : IAsyncDisposable
     private const string Breaking = """
         for name in hangs breaks pages flaps swings sick; do echo $name >$name.fault; done
         echo errors >errors@2.fault
-        fleetctl deploy --wait 0s secure.service stuck.service stuck.timer
+        fleetctl start secure.service
+        fleetctl deploy --wait 0s stuck.service stuck.timer
         """;
 
     private static readonly string[] _hosts = ["hangs", "breaks", "pages", "errors", "flaps", "swings", "good"];

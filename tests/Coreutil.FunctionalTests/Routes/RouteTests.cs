@@ -13,10 +13,10 @@ public sealed class RouteTests : IAsyncDisposable
     public async Task The_cluster_orders_one_certificate_and_another_machine_finishes_after_a_crash()
     {
         await _site.StartAsync(StoreKind.BuiltIn, TimeSpan.FromDays(90));
-        string output = await DeployAsync("site", "Route=https://a.good.test https://unknown.test");
+        string output = await DeployAsync("site", "Route=https://a.good.test https://unknown.test", exitCode: 1);
 
         Assert.Contains($"https://a.good.test:{_site.Ports[0].Https} is served by 127.0.0.1", output, StringComparison.Ordinal);
-        Assert.Matches(@"WARNING: https://unknown.test: .*\(next attempt at ", output);
+        Assert.Matches(@"https://unknown.test does not work: .*\(next attempt at ", output);
         await UntilAllServeAsync("a.good.test");
         Assert.Equal(2, CountOf("Added order"));
 
@@ -61,9 +61,11 @@ public sealed class RouteTests : IAsyncDisposable
         await _site.StartAsync(StoreKind.BuiltIn, TimeSpan.FromDays(90));
         string[] urls = [.. Enumerable.Range(0, 12).Select(number => $"https://h{number}.good.test")];
 
-        string output = await DeployAsync("many", $"Route=https://127.0.0.1 {string.Join(' ', urls)}");
+        string output = await DeployAsync("many", $"Route=https://127.0.0.1 {string.Join(' ', urls)}", exitCode: 1);
+        Assert.Contains("nothing can provide a certificate for https://127.0.0.1", output, StringComparison.Ordinal);
 
-        Assert.Contains("fleet orders no certificate for an IP address", output, StringComparison.Ordinal);
+        await DeployAsync("many", $"Route={string.Join(' ', urls)}");
+
         await _site.UntilAsync(string.Join(" && ", urls.Select(url => $"{_site.Curl(1)} {url}/status")));
         Assert.Equal(urls.Length, CountOf("Issued certificate"));
     }
@@ -140,10 +142,10 @@ public sealed class RouteTests : IAsyncDisposable
         await _site.UntilAsync("! pgrep -f \"control $PWD/m2/proxy/connect\"");
     }
 
-    private async Task<string> DeployAsync(string name, string settings)
+    private async Task<string> DeployAsync(string name, string settings, int exitCode = 0)
     {
         await _site.WriteAsync($"{name}.service", Unit(settings));
-        return await _site.RunAsync($"fleetctl deploy --wait 0s {name}.service 2>&1");
+        return await _site.RunAsync($"code=0; fleetctl deploy --wait 0s {name}.service 2>&1 || code=$?; test $code = {exitCode}");
     }
 
     private Task<string> UntilAllServeAsync(string host) =>

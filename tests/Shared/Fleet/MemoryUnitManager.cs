@@ -57,7 +57,11 @@ internal sealed class MemoryUnitManager(TimeProvider time) : IUnitManager
     public Task LoadAsync(string name, string normalisedText, CancellationToken cancel) =>
         CallAsync($"Load {name}", () => _units[name] = new(normalisedText, new("loaded", "inactive", "dead")));
 
-    public Task UnloadAsync(string name, CancellationToken cancel) => CallAsync($"Unload {name}", () => _units.TryRemove(name, out _));
+    public async Task<LastRun> UnloadAsync(string name, CancellationToken cancel)
+    {
+        await CallAsync($"Unload {name}", () => _units.TryRemove(name, out _));
+        return LastRun;
+    }
 
     public Task ReloadAsync(CancellationToken cancel) => CallAsync("Reload", () => { });
 

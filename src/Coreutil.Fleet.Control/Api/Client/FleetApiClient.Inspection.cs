@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Api.Client;
 
@@ -12,6 +13,9 @@ public sealed partial class FleetApiClient : IInspectionApi
 
     public async Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel) =>
         await TryCallAsync<FormerMachine[]>(HttpMethod.Get, "x-former-machines", null, cancel) ?? [];
+
+    public async Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel) =>
+        await TryCallAsync<ForcedStop[]>(HttpMethod.Get, "x-forced-stops", null, cancel) ?? [];
 
     public async Task<MachineUsage[]> MeasureAsync(IReadOnlyCollection<string> machineIds, CancellationToken cancel)
     {

@@ -8,6 +8,7 @@ using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
@@ -163,6 +164,9 @@ public sealed class RegistryApi : IFleetApi, IGuardedApi, IDisposable
 
     public Task<FormerMachine[]> ListFormerMachinesAsync(CancellationToken cancel) =>
         RegistryCall.RunAsync(_registry.ListFormerMachinesAsync(cancel));
+
+    public Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel) =>
+        RegistryCall.RunAsync(_registry.ListForcedStopsAsync(cancel));
 
     public async Task<bool> RestartOnAsync(string name, string machineId, CancellationToken cancel)
     {

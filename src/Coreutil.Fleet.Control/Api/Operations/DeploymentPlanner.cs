@@ -169,6 +169,7 @@ internal sealed class DeploymentPlanner
         steps = _undone is null ? steps : DeploySteps.ExcuseLost(steps, ClusterState.Of(Snapshot));
         var concerned = Scope.Proposal.Changed.Concat(steps.Select(step => Snapshot.Jobs.GetValueOrDefault(step.Unit)));
         plan = plan with { Steps = steps, LongestTimeout = concerned.Max(job => job?.Requirements.DeployTimeout) };
+        plan = plan with { TrialFiles = RouteTrials.ChooseFiles(plan, Scope.Proposal.Changed, Snapshot) };
         (plan, refusal) = SurgePlan.AddTo(plan, Snapshot, wanted, _request.IsSurge, overrides.Remarks);
         ThrowIfRefused(refusal);
         ExtraInstances.AdmitForDeployment(plan.Surge ?? [], Scope);

@@ -148,6 +148,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-units", { Length: > 0 } name, ("exec" or "forward") and var what] => parts.Exec.AnswerAsync(http, name, what),
             ["x-local"] => parts.Local.AnswerViewAsync(http, parts.LocalSurvey),
             ["x-former-machines"] => parts.Local.AnswerFormerMachinesAsync(http),
+            ["x-forced-stops"] => parts.Local.AnswerForcedStopsAsync(http),
             ["x-images"] => parts.Images.AnswerAsync(http),
             ["x-data", "sizes"] => parts.DataFiles.AnswerSizesAsync(http),
             ["x-data", "presence"] => parts.DataFiles.AnswerPresenceAsync(http),

@@ -50,6 +50,20 @@ internal sealed class LocalUnitHandler(
         ? _requests.AdmitAsync(http, () => WriteFormerMachinesAsync(http))
         : ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET supported against this resource");
 
+    /// <summary>Serves <c>/x-forced-stops</c>, which tells a command the units that its stops had to kill.</summary>
+    public async Task AnswerForcedStopsAsync(HttpContext http)
+    {
+        if (http.Request.Method != "GET")
+        {
+            await ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET supported against this resource");
+            return;
+        }
+
+        var stops = await registry.ListForcedStopsAsync(http.RequestAborted);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(stops, OperationsApiJson.Default.ForcedStopArray);
+        await ApiReply.WriteJsonAsync(http, StatusCodes.Status200OK, json);
+    }
+
     /// <summary>For a unit that the caller has found on this machine. It needs no registry.</summary>
     public Task AnswerOwnJournalAsync(HttpContext http, string name) => _requests.AdmitAsync(http, () => WriteJournalAsync(http, name));
 

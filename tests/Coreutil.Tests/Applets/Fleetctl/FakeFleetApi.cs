@@ -5,6 +5,7 @@ using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Applets.Fleetctl.Operations;
 using Coreutil.Units;
@@ -114,6 +115,8 @@ internal sealed class FakeFleetApi : IFleetApi, IInspectionApi
         Task.FromResult(OpenJournal is { } open ? open($"{name} {machineId}", query) : HasAdditions ? ReadLinesAsync(name, query.Lines) : null);
 
     public Dictionary<string, Departure> Departures { get; } = [];
+
+    public Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel) => Task.FromResult<ForcedStop[]>([]);
 
     public List<FormerMachine> FormerMachines { get; } = [];
 

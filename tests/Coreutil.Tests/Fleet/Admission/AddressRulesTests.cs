@@ -13,6 +13,8 @@ public sealed class AddressRulesTests
 
     private readonly SketchedCluster _cluster = new();
 
+    public AddressRulesTests() => _cluster.ChangeMachines("m3", machine => machine with { Ingress = new(9080, 9443, HasAcme: true) });
+
     [Theory]
     [InlineData("Port=5432", "Connect=db:5432", Ruling.Refused)]
     [InlineData("Connect=cache:5432", "Connect=db:5432", Ruling.Refused)]
@@ -56,6 +58,24 @@ public sealed class AddressRulesTests
         _cluster.Run("db", Text("db"));
 
         Assert.Equal(expected, _cluster.Judge(kind, Unit("web", Text("v", "Connect=db:5432"))).About("names no service with Port="));
+    }
+
+    [Theory]
+    [InlineData(true, "Route=https://a.test", null, Ruling.Accepted)]
+    [InlineData(true, "Route=https://192.0.2.1", null, Ruling.Refused)]
+    [InlineData(false, "Route=https://a.test", null, Ruling.Refused)]
+    [InlineData(false, "Route=http://a.test", null, Ruling.Accepted)]
+    [InlineData(false, "Route=https://a.test\nRouteCertificate=own", null, Ruling.Accepted)]
+    [InlineData(false, "Route=https://a.test/b", "https://a.test", Ruling.Accepted)]
+    [InlineData(false, "Route=https://b.test", "https://a.test", Ruling.Refused)]
+    public void An_https_route_needs_a_source_of_its_certificate(bool hasAcme, string lines, string? certified, Ruling expected)
+    {
+        _cluster.ChangeMachines("m3", machine => machine with { Ingress = new(80, 443, hasAcme) });
+        _cluster.Run("other", Text("v", certified is null ? "" : $"Port=auto\nRoute={certified}\nRouteCertificate=own"));
+
+        var verdict = _cluster.Judge(ProposalKind.Command, Unit("web", Text("v", $"Port=auto\n{lines}")));
+
+        Assert.Equal(expected, verdict.About("nothing can provide a certificate"));
     }
 
     [Theory]

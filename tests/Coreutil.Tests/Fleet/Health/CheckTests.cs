@@ -63,6 +63,39 @@ public sealed class CheckTests
     }
 
     [Theory]
+    [InlineData("https://shop.test", 200, "shop.test https / Passed")]
+    [InlineData("https://shop.test", 302, "shop.test https / Passed")]
+    [InlineData("https://shop.test", 401, "shop.test https / Passed")]
+    [InlineData("https://shop.test", 499, "shop.test https / Passed")]
+    [InlineData("https://shop.test", 500, "shop.test https / BadStatus")]
+    [InlineData("https://*.a.test http://b.test/a%3Fb/c", 503, "b.test http /a%3Fb/c BadStatus")]
+    [InlineData("http://*.a.test", 404, "fleet-check.a.test http / Passed")]
+    public async Task The_trial_of_a_route_asks_as_a_visitor_and_fails_only_on_5xx(string routes, int status, string expected)
+    {
+        string? seen = null;
+        await using var program = await LoopbackServer.StartAsync(http =>
+        {
+            seen = $"{http.Request.Host} {http.Request.Headers["X-Forwarded-Proto"]} {http.Request.Path.ToUriComponent()}";
+            http.Response.StatusCode = status;
+            return Task.CompletedTask;
+        });
+        var check = new CheckHistory(TargetOf(new($"tcp://{program.Url.Authority}"), $"Route={routes}"), _time) { IsOnTrial = true };
+        using var client = new CheckClient(TimeProvider.System);
+
+        var result = await client.AskAsync(check.NextTarget, Cancel);
+
+        Assert.Equal(expected, $"{seen} {result.Outcome}");
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Routed)]
+    [InlineData("Route=https://shop.test\nCheck=none")]
+    [InlineData("Route=https://shop.test\nCheckPrimary=/primary")]
+    public void Only_a_route_without_a_word_about_checks_has_a_trial(string settings) =>
+        Assert.Null(TargetOf(_machine, settings).Settings.TrialRoute);
+
+    [Theory]
     [SlowTest]
     [InlineData("CheckTimeoutSec=1min", 2500, false)]
     [InlineData("CheckTimeoutSec=1", Timeout.Infinite, true)]
@@ -200,7 +233,7 @@ public sealed class CheckTests
         program.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var url = new Uri($"tcp://{program.LocalEndPoint}");
 
-        Assert.Equal(new(CheckOutcome.NoAnswer, "connection refused"), await AskAsync(url, ""));
+        Assert.Equal(new(CheckOutcome.NoAnswer, "connection refused") { IsRefused = true }, await AskAsync(url, ""));
         program.Listen();
         Assert.Equal(new(CheckOutcome.Passed), await AskAsync(url, ""));
     }

@@ -128,7 +128,7 @@ public sealed class RequestDrainTests : IDisposable
         const string Words = $"cannot be reached at {Endpoint} by the ingress on 10.0.0.9";
         Start(IngressReport.Empty with { Unreachable = [Endpoint] });
 
-        string deployed = Run("deploy FILE");
+        string deployed = Fail("deploy FILE");
 
         Assert.DoesNotContain("is served by", deployed, StringComparison.Ordinal);
         Assert.All([deployed, Run("status"), Run("why w@1")], text => Assert.Contains(Words, text, StringComparison.Ordinal));
@@ -138,32 +138,33 @@ public sealed class RequestDrainTests : IDisposable
     }
 
     [Theory]
-    [InlineData(null, false, "nothing provides its certificate")]
+    [InlineData(null, false, "its certificate has not come yet")]
     [InlineData(-1, false, "its certificate has expired")]
     [InlineData(1, true, "the ingress on 10.0.0.9 does not serve it yet")]
     public void A_route_is_not_served_without_its_certificate(int? validDays, bool isPending, string words)
     {
-        Start(IngressReport.Empty with { Pending = isPending ? ["b.test"] : [] });
+        Start(IngressReport.Empty);
+        Report(IngressReport.Empty with { Pending = isPending ? ["b.test"] : [] }, hasAcme: true);
         if (validDays is { } days)
         {
             _fleet.Restore($"{_fleet.Paths.Root}/x-certificates/b.test", $$"""{"expires":"{{_fleet.Now.AddDays(days):O}}"}""");
         }
 
-        string deployed = Run("deploy FILE", "Route=https://b.test");
+        string deployed = Fail("deploy FILE", "Route=https://b.test");
 
-        Assert.Contains($"WARNING: https://b.test: {words}", deployed, StringComparison.Ordinal);
+        Assert.Contains($"https://b.test does not work: {words}", deployed, StringComparison.Ordinal);
         Assert.DoesNotContain("b.test is served by", deployed, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_route_is_not_served_without_an_instance()
+    public void The_route_of_a_stopped_unit_is_not_served_and_fails_no_deployment()
     {
         Start(IngressReport.Empty);
         Run("stop w@1");
 
         string deployed = Run("deploy FILE");
 
-        Assert.Contains("WARNING: http://a.test: no instance of w@.service is healthy", deployed, StringComparison.Ordinal);
+        Assert.Contains("Note: http://a.test is not served until you start w@.service", deployed, StringComparison.Ordinal);
         Assert.DoesNotContain("is served by", deployed, StringComparison.Ordinal);
     }
 
@@ -172,9 +173,9 @@ public sealed class RequestDrainTests : IDisposable
     {
         Start(IngressReport.Empty with { Closed = [new("a.test", "no users")] });
 
-        string deployed = Run("deploy FILE");
+        string deployed = Fail("deploy FILE");
 
-        Assert.Contains("WARNING: http://a.test: it is closed: no users", deployed, StringComparison.Ordinal);
+        Assert.Contains("http://a.test does not work: it is closed: no users", deployed, StringComparison.Ordinal);
         Assert.DoesNotContain("serve", deployed, StringComparison.Ordinal);
     }
 
@@ -186,9 +187,9 @@ public sealed class RequestDrainTests : IDisposable
         Assert.Equal(First, _fleet.Running);
     }
 
-    private void Report(IngressReport report)
+    private void Report(IngressReport report, bool hasAcme = false)
     {
-        var ingress = new IngressState(80, 443, HasAcme: false) { Report = report };
+        var ingress = new IngressState(80, 443, hasAcme) { Report = report };
         var machine = new MachineState { Id = "m9", PublicIp = "10.0.0.9", IsNative = true, Ingress = ingress };
         _fleet.Restore($"{_fleet.Paths.Root}/machines/m9/object", RegistryJson.WriteMachine(machine));
     }
@@ -202,6 +203,13 @@ public sealed class RequestDrainTests : IDisposable
     {
         var (exit, text) = _fleet.Fleetctl(WithFile(command, settings));
         Assert.True(exit == 0, text);
+        return text;
+    }
+
+    private string Fail(string command, string settings = "")
+    {
+        string text = _fleet.Expect(1, WithFile(command, settings));
+        Assert.DoesNotContain("is done", text, StringComparison.Ordinal);
         return text;
     }
 

@@ -75,6 +75,9 @@ internal sealed class ScriptedFleet : IDisposable
     /// <summary>The time for which each snapshot travels to fleetctl, so that two commands can act on the same one.</summary>
     public TimeSpan ReadDelay { get; set; }
 
+    /// <summary>True if <c>deploy</c> sees an ingress, as <see cref="SimulatedRoutes.WithIngress"/> adds it.</summary>
+    public bool ShowsIngress { get; set; } = true;
+
     public TimeProvider Time => _time;
 
     /// <inheritdoc cref="SteppedTime.DateError"/>
@@ -147,7 +150,11 @@ internal sealed class ScriptedFleet : IDisposable
     public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default)
     {
         var screen = new Screen();
-        var api = new RegistryApi(Store, Paths, _time, ReadAsync, _machines[0].Etcd) { Key = SimulatedMachine.ClusterKey };
+        bool needsIngress = ShowsIngress && line.StartsWith("deploy ", StringComparison.Ordinal);
+        var api = new RegistryApi(Store, Paths, _time, needsIngress ? ReadWithIngressAsync : ReadAsync, _machines[0].Etcd)
+        {
+            Key = SimulatedMachine.ClusterKey,
+        };
         var parsed = FleetctlApplet.CreateCommand(new(screen.Context with { Time = _time }) { Api = api }).Parse(line);
         var exit = Task.FromResult(0);
         Do(() => exit = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, cancel));
@@ -232,6 +239,9 @@ internal sealed class ScriptedFleet : IDisposable
         await (ReadDelay > TimeSpan.Zero ? Task.Delay(ReadDelay, _time, cancel) : Task.CompletedTask);
         return registry;
     }
+
+    private async Task<RegistrySnapshot> ReadWithIngressAsync(CancellationToken cancel) =>
+        SimulatedRoutes.WithIngress(await ReadAsync(cancel));
 
     private void CheckHosts()
     {

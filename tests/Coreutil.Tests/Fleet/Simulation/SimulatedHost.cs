@@ -18,6 +18,9 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>The start of a unit fails if it gets a secret with this value.</summary>
     public const string BadValue = "bad";
 
+    /// <summary>A unit that gets a secret with this value opens its port, and answers each request with an error.</summary>
+    public const string WrongValue = "wrong";
+
     /// <summary>The service of the host, after <see cref="InstallDocker"/>.</summary>
     public const string Dockerd = "docker.service";
 
@@ -92,6 +95,11 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         if (listening.Length == 0)
         {
             return "connection refused";
+        }
+
+        if (url.Scheme == Uri.UriSchemeHttp && listening.Any(unit => unit.ProgramIs("errs") || unit.Credentials.ContainsValue(WrongValue)))
+        {
+            return "status 500";
         }
 
         return listening.Any(IsServing) || mistake == Mistake.PassEveryCheck ? null : "status 500";
@@ -177,12 +185,12 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Change();
     }
 
-    public async Task UnloadAsync(string name, CancellationToken cancel)
+    public async Task<LastRun> UnloadAsync(string name, CancellationToken cancel)
     {
         await StopAsync(name, cancel);
         if (!_units.TryGetValue(name, out var unit))
         {
-            return;
+            return default;
         }
 
         long begun = time.GetTimestamp();
@@ -207,6 +215,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         }
 
         Change();
+        return unit.LastRun;
     }
 
     public Task ReloadAsync(CancellationToken cancel) => WorkAsync(cancel);
@@ -260,7 +269,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         Task.FromResult(Units.Where(unit => !unit.IsForgotten && !unit.IsOfHost).ToImmutableDictionary(unit => unit.Name, FileOf));
 
     public Task<LastRun> ReadLastRunAsync(string service, CancellationToken cancel) =>
-        Task.FromResult(new LastRun(Find(service)?.Began, Find(service) is { HasFailed: true } ? 1 : 0));
+        Task.FromResult(Find(service)?.LastRun ?? default);
 
     public Task<TimerTimes> ReadTimerAsync(string timer, CancellationToken cancel) =>
         Task.FromResult(_timers.Read(timer, Find(timer)));
@@ -290,7 +299,8 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
     /// <summary>The time that a unit with this text takes to stop.</summary>
     public static TimeSpan StopTimeOf(string text) => SimulatedUnit.StopTimeOf(text);
 
-    private static bool IsSamePlace(Uri? one, Uri other) => one?.Port == other.Port && one.AbsolutePath == other.AbsolutePath;
+    private static bool IsSamePlace(Uri? one, Uri other) =>
+        one?.Port == other.Port && (one.Scheme != Uri.UriSchemeHttp || one.AbsolutePath == other.AbsolutePath);
 
     /// <summary>Queues the start of the unit, and of the units that it needs.</summary>
     private void Start(SimulatedUnit unit)
@@ -357,7 +367,7 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
             return;
         }
 
-        (unit.HasFailed, unit.Began) = (false, time.GetUtcNow());
+        (unit.HasFailed, unit.WasKilled, unit.Began) = (false, false, time.GetUtcNow());
         unit.Enter(UnitPhase.Starting);
         if (unit.Triggered is { } service ? Find(service) is null : !unit.Prepare())
         {
@@ -528,6 +538,8 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
 
     private void FinishStop(SimulatedUnit unit)
     {
+        unit.WasKilled = unit.ProgramIs("stubborn");
+        unit.HasFailed |= unit.WasKilled;
         unit.Enter(UnitPhase.Dead);
         if (unit.IsStartQueued)
         {

@@ -98,6 +98,14 @@ internal sealed class SimulatedUnit
 
     public bool HasFailed { get; set; }
 
+    /// <summary>The last stop has taken too long.</summary>
+    public bool WasKilled { get; set; }
+
+    /// <summary>A container is killed by its engine, so its unit manager sees only the exit code.</summary>
+    public LastRun LastRun => WasKilled
+        ? new(Began, ExitCode: 137) { HasTimedOut = !SourceValues("Image").Any() }
+        : new(Began, HasFailed ? 1 : 0);
+
     public bool IsForgotten { get; set; }
 
     public StartResult LastStart { get; set; }

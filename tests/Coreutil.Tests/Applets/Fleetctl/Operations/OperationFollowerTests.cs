@@ -57,9 +57,9 @@ public sealed class OperationFollowerTests
 
     private void Begin()
     {
-        var follower = new OperationFollower(_screen.Context, advice: "", TimeSpan.FromSeconds(10));
         var api = new FakeFleetApi { Operations = _fleetd };
-        _thread.Run(() => _following = follower.RunAsync(api, new(OperationKind.Restart), CancellationToken.None));
+        var follower = new OperationFollower(api, _screen.Context, advice: "", TimeSpan.FromSeconds(10));
+        _thread.Run(() => _following = follower.RunAsync(new(OperationKind.Restart), CancellationToken.None));
     }
 
     private void Pass(int seconds)

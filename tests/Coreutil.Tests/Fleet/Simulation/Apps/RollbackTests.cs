@@ -10,7 +10,7 @@ public sealed class RollbackTests : IDisposable
 {
     private const string Oneshot = "Type=oneshot\n";
     private const string NeedsJob = "[Unit]\nRequires=job.service\nAfter=job.service\n";
-    private const string Warning = "undoes the last good release";
+    private const string Note = "Note: This rollback undoes the last good release";
 
     private readonly ScriptedFleet _fleet = new();
 
@@ -164,14 +164,14 @@ public sealed class RollbackTests : IDisposable
     [Theory]
     [InlineData("Global=true")]
     [InlineData("MachineID=@UNSET@")]
-    public void After_files_that_fleetd_or_fleetctl_has_refused_a_rollback_warns(string mistake)
+    public void After_files_that_fleetd_or_fleetctl_has_refused_a_rollback_says_what_it_undoes(string mistake)
     {
         _fleet.Release(("web", Text("v1")));
         _fleet.Release(("web", Text("v2")));
         _fleet.Expect(1, $"deploy --app a {_fleet.Folder(("web", Text("v3", mistake)))}");
 
-        Assert.DoesNotContain(Warning, _fleet.Type("rollback --dry-run 2"), StringComparison.Ordinal);
-        _fleet.Type("rollback --app a").Says($"{Warning}, deployment 2");
+        Assert.DoesNotContain(Note, _fleet.Type("rollback --dry-run 2"), StringComparison.Ordinal);
+        _fleet.Type("rollback --app a").Says($"{Note}, deployment 2");
     }
 
     [Fact]

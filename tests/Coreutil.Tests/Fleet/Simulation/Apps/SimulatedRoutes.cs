@@ -6,6 +6,18 @@ namespace Coreutil.Tests.Fleet.Simulation.Apps;
 /// <summary>Stands in for the proxy of an ingress, which is a process of its own.</summary>
 internal static class SimulatedRoutes
 {
+    /// <summary>Gives the first machine an ingress that serves all routes, unless the test plays one itself.</summary>
+    public static RegistrySnapshot WithIngress(RegistrySnapshot registry)
+    {
+        if (registry.Machines.IsEmpty || registry.Machines.Values.Any(machine => machine.Ingress is not null))
+        {
+            return registry;
+        }
+
+        var first = registry.Machines.Values.First() with { Ingress = new(80, 443, HasAcme: false) };
+        return registry with { Machines = registry.Machines.SetItem(first.Id, first) };
+    }
+
     /// <summary>Returns where each endpoint of a host leads. The unit is null if nothing listens there.</summary>
     public static IEnumerable<(SimulatedMachine Machine, SimulatedUnit? Unit)> Follow(
         RegistrySnapshot registry, IReadOnlyList<SimulatedMachine> machines, string host, bool hasPassword = true)

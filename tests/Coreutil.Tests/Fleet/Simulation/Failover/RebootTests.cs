@@ -32,6 +32,16 @@ public sealed class RebootTests : IDisposable
         Assert.InRange(Fleet.FewestRunning, 4, 5);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("Sticky=true")]
+    public void A_reboot_names_a_unit_that_it_had_to_kill_whether_that_moves_or_stays(string demands)
+    {
+        Fleet.Start(ScriptedFleet.Text("stubborn", demands), "worker");
+
+        Assert.Matches("Note: worker.service .* was killed", Fleet.Type($"reboot --yes {Fleet.MachineOf("worker").Id}"));
+    }
+
     [Fact]
     public void A_machine_that_gets_the_primary_during_its_drain_goes_last()
     {

@@ -4,6 +4,7 @@ using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Fleetctl;
+using Coreutil.Tests.Fleet.Simulation.Apps;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 
@@ -95,7 +96,7 @@ internal sealed class SimulatedFleetctl
             _seen = (registry, registry with { Machines = registry.Machines.SetItems(machines) });
         }
 
-        return _seen.Shown;
+        return Line.StartsWith("deploy ", StringComparison.Ordinal) ? SimulatedRoutes.WithIngress(_seen.Shown) : _seen.Shown;
     }
 
     private void NoteOutput()
