@@ -3,7 +3,6 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Operations;
@@ -80,7 +79,7 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
             var report = await api.Operations.PlanMovesAsync(ids, int.MaxValue, limits.MaxUnavailable, cancel);
             report = report with { Stays = report.Stays.RemoveAll(stay => moved.Contains(stay.Unit)) };
             await TellPlanAsync(report);
-            await AdmissionCheck.WarnAsync(context, moved.Count == 0 ? report.Warnings : await ListOutagesAsync(ids, [.. moved]));
+            context.Error.Note(moved.Count == 0 ? report.Warnings : await ListOutagesAsync(ids, [.. moved]));
             context.Error.Note(report.Notes);
             await TellStaysAsync(report.Stays.Select(stay => OperationStep.Skip(stay.Unit, stay.Reason)));
             return MoveStatus.WhyNotEmpty(report) is { } left ? throw new FleetApiException(left.Text) : ExitCode.Success;

@@ -3,9 +3,9 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Operations;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 
@@ -19,7 +19,7 @@ internal sealed class RebootCommand(FleetctlSession session)
     private readonly Argument<string[]> _words = new("--all | MACHINE...") { Arity = ArgumentArity.ZeroOrMore };
     private readonly Option<bool> _all = new("--all") { Description = "Reboot every machine that is up" };
     private readonly Option<bool> _ifRequired = new("--if-required") { Description = "Skip the machines that no update asks to reboot" };
-    private readonly Option<bool> _yes = new("--yes") { Description = "Accept the outages that the warnings name" };
+    private readonly Option<bool> _yes = new("--yes") { Description = "Accept the outages that the notes name" };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Only show the order and the outages" };
     private readonly Option<bool> _noBlock = new("--no-block") { Description = "Do not wait for the end" };
     private readonly Option<bool> _abort = new("--abort") { Description = "Reboot no further machine" };
@@ -78,7 +78,7 @@ internal sealed class RebootCommand(FleetctlSession session)
         };
         machines = machines.AddRange(absences?.Machines.Concat(absences.Away).Select(MachineLegend.EntryOf) ?? []);
         var status = await api.Operations.BeginAsync(request with { IsDryRun = true }, cancel);
-        await AdmissionCheck.WarnAsync(Context, status.Warnings);
+        Context.Error.Note(status.Warnings);
         if (status.IsOver && parsed.GetValue(_dryRun))
         {
             var lines = status.Steps.Select(step => $"Would reboot {NameOf(step, machines)}").DefaultIfEmpty("No machine needs a reboot.");

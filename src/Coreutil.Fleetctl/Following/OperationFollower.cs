@@ -2,6 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Following;
 
@@ -73,7 +74,7 @@ internal sealed class OperationFollower(IFleetApi api, AppletContext context, st
             {
                 if (step.Warning is { } warning)
                 {
-                    await context.Error.WriteLineAsync($"WARNING: {warning}");
+                    context.Error.Note(warning);
                 }
 
                 await OnStep(step);

@@ -146,7 +146,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         }
         else
         {
-            await AdmissionCheck.WarnAsync(context, end.Warnings);
+            context.Error.Note(end.Warnings);
         }
 
         return hasFailed || end.Reason is null ? end.Phase : throw new FleetApiException(end.Reason.Text);
@@ -299,7 +299,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             ? $"The old version is restored.{logs}"
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
                 + $"The units may have different versions. Remove the cause, then deploy again{rollback}.");
-        await AdmissionCheck.WarnAsync(context, end.Warnings);
+        context.Error.Note(end.Warnings);
         foreach (string route in end.OpenRoutes ?? [])
         {
             await context.Error.WriteLineAsync($"{route} is open to everyone until a deployment with its password succeeds.");

@@ -3,7 +3,6 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Selection;
@@ -28,7 +27,7 @@ public sealed class MoveRun(
     {
         var request = new OperationRequest(OperationKind.Drain) { Machines = ids, Limits = limits };
         var begun = await new WaitingLine(api, context).SendAsync(() => api.Operations.BeginAsync(request, cancel), cancel);
-        await AdmissionCheck.WarnAsync(context, begun.Warnings);
+        context.Error.Note(begun.Warnings);
         context.Error.Note(begun.Notes);
         var follower = Follow("The drain continues in the cluster until 'fleetctl undrain'.", step => ids.Contains(step.From));
         var status = await follower.FollowAsync(limit => api.Operations.ReadAsync(begun.Id, limit), cancel);

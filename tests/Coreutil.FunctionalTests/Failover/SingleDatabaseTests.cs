@@ -22,7 +22,7 @@ public sealed class SingleDatabaseTests
         await site.Laptop.TypeAsync($"{SiteLaptop.UnpackRecipes}; sed -i s/Instances=3/Instances=1/ feeds/web@.service");
         await site.FollowAsync("Keep the address");
         await site.First.TypeAsync("fleetctl data backup pg-db; fleetctl status --failover");
-        await site.First.FailsAsync("fleetctl reboot --all", $"WARNING: {Url} is down while");
+        await site.First.FailsAsync("fleetctl reboot --all", $"Note: {Url} is down while");
 
         const string Visit = $"curl -skfm 1 --connect-to ::{Address}: {Url}/healthcheck";
         List<string> forecasts = [];

@@ -76,7 +76,7 @@ public sealed class ForecastTests
         fleet.StartOn("m1", ScriptedFleet.Text("worker", "Connect=db:15432"), "worker");
 
         fleet.Type("status --failover --machine m2").Says("worker.service, until the machine is back: it needs db.service");
-        Assert.Matches(@"^WARNING: db.service is down while m2 is off: .*\ndb.service stays", fleet.Type("drain --dry-run m2"));
+        Assert.Matches(@"^Note: db.service is down while m2 is off: .*\ndb.service stays", fleet.Type("drain --dry-run m2"));
     }
 
     [Theory]

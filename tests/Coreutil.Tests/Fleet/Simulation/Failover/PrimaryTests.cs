@@ -131,7 +131,7 @@ public sealed class PrimaryTests
         using var site = new ReplicatedFleet();
         site.Promote();
 
-        Assert.Contains("WARNING: db@.service has no primary", site.Fleet.Type($"deploy {site.File("v2")}"), StringComparison.Ordinal);
+        Assert.Contains("Note: db@.service has no primary", site.Fleet.Type($"deploy {site.File("v2")}"), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -115,7 +115,7 @@ public sealed class RebootTests : IDisposable
         Fleet.Pass(5);
 
         Fails("reboot --yes --accept-missing --ignore-unplaced m2", "the member of etcd on m3 is not healthy");
-        const string Warning = "WARNING: etcd is down while m2 is off: it has no quorum, because the member of etcd on m3 is not healthy";
+        const string Warning = "Note: etcd is down while m2 is off: it has no quorum, because the member of etcd on m3 is not healthy";
         Assert.Contains(Warning, Fleet.Type("drain --dry-run m2"), StringComparison.Ordinal);
         Assert.Contains(Warning, Fleet.Type("drain m2"), StringComparison.Ordinal);
     }
@@ -127,7 +127,7 @@ public sealed class RebootTests : IDisposable
         _site.AreMembersPlaced = false;
         Fleet.Pass(5);
         Fleet.Type("status --failover --machine m2").Says($"  Warning: {Unplaced}\n");
-        Fleet.Type("drain --dry-run m2").Says($"WARNING: {Unplaced}\n");
+        Fleet.Type("drain --dry-run m2").Says($"Note: {Unplaced}\n");
         Fleet.Type("reboot m2");
 
         _site.Members[2] = "elsewhere";
@@ -228,7 +228,7 @@ public sealed class RebootTests : IDisposable
         Fleet.StartOn("m3", ScriptedFleet.Text("v1", "Sticky=true\nPort=6379"), "cache");
         Fleet.Start(ScriptedFleet.Text("v1", "Port=auto\nConnect=cache:16379\nRoute=http://shop.test"), "web@1", "web@2");
 
-        Fails("reboot m3", "WARNING: http://shop.test is down while m3 is off: it needs cache.service");
+        Fails("reboot m3", "Note: http://shop.test is down while m3 is off: it needs cache.service");
         Fails("reboot m2", "it has no quorum, because 1 of 2 members would remain");
         Assert.Null(Fleet.Registry.LastReboot);
         Fleet.Type("reboot --yes m2 m3");

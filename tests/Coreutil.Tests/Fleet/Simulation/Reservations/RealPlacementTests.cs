@@ -219,7 +219,7 @@ public sealed class RealPlacementTests : IDisposable
         _fleet.Release(("db", Text("db", "Sticky=true\nPort=auto", "StateDirectory=db\n")), ("web", site));
 
         Assert.Equal("a-db/m1/db a-web/m1/web", _fleet.Running);
-        _fleet.Type("drain m1").Says("WARNING: http://a.test is down while m1 is off: it needs a-web.service");
+        _fleet.Type("drain m1").Says("Note: http://a.test is down while m1 is off: it needs a-web.service");
     }
 
     private static (string, string) Web(int count, string home) => ("web@", Text("web", $"Instances={count}", $"StateDirectory={home}\n"));
