@@ -46,6 +46,7 @@ public static class AdmissionRules
         (new BackupRule(), ErrorCode.Conflict),
         (new LostProtectionRule(), ErrorCode.Conflict),
         (new MembersOnlyRule(), ErrorCode.NoMachine),
+        (new PublishedPortRule(), ErrorCode.Invalid),
         (new OpenPortRule(), ErrorCode.NoMachine),
         (new ProgramPathRule(), ErrorCode.NoMachine),
     ];

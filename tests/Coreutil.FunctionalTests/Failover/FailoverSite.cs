@@ -77,7 +77,7 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
         await Task.WhenAll(Members.Select(number => Bucket.AdmitAsync(this[number])));
         await Laptop.ConnectAsync([.. Members.Select(number => this[number])]);
         string certificates = Members[0] == 1 ? "--acme-email ann@example.com" : "";
-        await First.ShellAsync($"coreutil setup {OptionsOf(Members[0])} --private-ports {certificates}");
+        await First.ShellAsync($"coreutil setup {OptionsOf(Members[0])} {certificates}");
         string[] joins = await SetupTests.InviteAsync(First, 2);
         await Task.WhenAll(Members.Skip(1).Zip(joins, (number, join) => this[number].ShellAsync($"{join} {OptionsOf(number)}")));
         Assert.Equal("0\n", await First.UntilAsync("grep . /root/ended"));

@@ -32,8 +32,9 @@ public sealed class RentedServerTests
 
         string wrong = await site.TypeAsync($"{Setup} web1 web2 -- --ingress --private-port", exitCode: 1);
         Assert.Matches("(?s)did you mean --private-ports.*web2: nginx listens on port 80.*Nothing was changed", wrong);
+        Assert.Matches($"web2: .* in plain text.*: add --network {RentedSite.PrivateNetwork} before --", wrong);
         await second.ShellAsync("systemctl stop nginx");
-        string begun = await site.TypeAsync($"{Setup} web1 -- --ingress --private-ports");
+        string begun = await site.TypeAsync($"{Setup} web1 -- --ingress");
         Assert.Equal(2, site.Logins);
         Assert.Contains($"add --network {RentedSite.PrivateNetwork}", begun, StringComparison.Ordinal);
         await site.TypeAsync(RentedSite.FindPrintedCommand(begun));
@@ -120,7 +121,7 @@ public sealed class RentedServerTests
         const string Prepare = "ufw allow 80,443,2380:2382,20000:29999/tcp; systemctl start docker";
         await Task.WhenAll(site.Servers.Select(server => server.ShellAsync(Prepare)));
         await site.Laptop.ShellAsync($"{WriteBox}\necho Instances=2 >>~ann/box/web.container; mv ~ann/box/web{{,@}}.container");
-        await site.TypeAsync($"{Setup} web1,web2,web3 -- --ingress --private-ports --private-ports-allow 192.0.2.9");
+        await site.TypeAsync($"{Setup} --network 203.0.113.0/24 web1,web2,web3 -- --ingress --private-ports-allow 192.0.2.9");
         await site.TypeAsync("fleetctl --tunnel web1 deploy --wait 0s --app box box");
 
         var move = site.TypeAsync($"fleetctl setup --network {RentedSite.PrivateNetwork} web1,web2,web3");

@@ -21,7 +21,7 @@ internal sealed class IngressPortRule : IAdmissionRule
                     continue;
                 }
 
-                // A program may listen on another address than the ingress, but a published port takes all addresses.
+                // A program may listen elsewhere than its Port= says, but an engine binds a published port.
                 bool failsEverywhere = setting == "PublishPort" && holders.Length == machines.Length;
                 string cause = $"{job.Service}: {setting}={port} collides with the ingress of Machine({holders[0].Id})";
                 string remedy = setting == "Port" ? "Port=auto" : "Port= with the container's port";
@@ -37,7 +37,7 @@ internal sealed class IngressPortRule : IAdmissionRule
     {
         if (job.Application.Container is { HasOwnNetwork: true } container)
         {
-            return container.PublishedPorts.Select(port => ("PublishPort", port));
+            return container.FixedPorts.Select(one => ("PublishPort", one.Port));
         }
 
         int? own = job.Application.HasOwnNetwork ? null : job.Requirements.Service.EndpointPort;

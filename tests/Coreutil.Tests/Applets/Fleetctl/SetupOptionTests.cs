@@ -36,7 +36,8 @@ public sealed class SetupOptionTests : IDisposable
     [Fact]
     public void The_laptop_knows_each_option_of_setup_that_is_for_all_hosts()
     {
-        string[] ofOneHost = ["--address", "--join", "--token", "--force", "--wait"];
+        // fleetctl has its own --network, and passes it on.
+        string[] ofOneHost = ["--address", "--join", "--token", "--force", "--wait", "--network"];
         var setup = AppletTable.All.Single(applet => applet.Name == "setup").CreateCommand(new Screen().Context);
         var errors = setup.Options.Select(option => option.Name).Except(ofOneHost).Select(name => new PassedOptions(name).FindError());
 

@@ -29,16 +29,17 @@ public sealed class AddressRulesTests
         AssertInBothOrders(expected, Text("v", one), Text("v", other));
 
     [Theory]
-    [InlineData("PublishPort=5432:80", "", "Port=5432", Ruling.Refused)]
-    [InlineData("PublishPort=5432:80", "", "Connect=db:5432", Ruling.Refused)]
+    [InlineData("PublishPort=0.0.0.0:5432:80", "", "Port=5432", Ruling.Refused)]
+    [InlineData("PublishPort=0.0.0.0:5432:80", "", "Connect=db:5432", Ruling.Refused)]
     [InlineData("Network=host", "Port=5432", "Port=5432", Ruling.Refused)]
     [InlineData("", "Port=5432", "Port=5432", Ruling.Accepted)]
     public void Only_the_outer_ports_of_a_container_collide(string lines, string demands, string other, Ruling expected) =>
         AssertInBothOrders(expected, Container(lines, demands), Text("v", other));
 
     [Theory]
-    [InlineData("PublishPort=80:80", "", null, Ruling.Refused)]
-    [InlineData("PublishPort=80:80", "", "it is down", Ruling.Accepted)]
+    [InlineData("PublishPort=0.0.0.0:80:80", "", null, Ruling.Refused)]
+    [InlineData("PublishPort=127.0.0.1:80:80", "", null, Ruling.Refused)]
+    [InlineData("PublishPort=0.0.0.0:80:80", "", "it is down", Ruling.Accepted)]
     [InlineData("Network=host", "Port=80", null, Ruling.Noted)]
     [InlineData("", "Port=80", null, Ruling.Accepted)]
     public void A_working_ingress_holds_its_ports(string lines, string demands, string? error, Ruling expected)

@@ -23,13 +23,13 @@ public sealed class MachineRulesTests
     }
 
     [Theory]
-    [InlineData(ProposalKind.Deployment, Ruling.Refused)]
-    [InlineData(ProposalKind.Command, Ruling.Warned)]
-    public void Only_a_start_may_wait_for_a_machine_that_can_keep_its_port_private(ProposalKind kind, Ruling expected)
+    [InlineData(ProposalKind.Deployment)]
+    [InlineData(ProposalKind.Command)]
+    public void A_new_port_that_no_machine_can_keep_private_is_refused(ProposalKind kind)
     {
         _cluster.ChangeMachines("m1 m2 m3", machine => machine with { HasPrivatePorts = true, PortFilter = new("nft is missing") });
 
-        Assert.Equal(expected, _cluster.Judge(kind, Unit("web", Text("v", "Port=auto"))).About("nft is missing"));
+        Assert.Equal(Ruling.Refused, _cluster.Judge(kind, Unit("web", Text("v", "Port=auto"))).About("nft is missing"));
     }
 
     [Theory]
@@ -66,7 +66,7 @@ public sealed class MachineRulesTests
         _cluster.ChangeMachines(ingress, machine => machine with { Ingress = new(80, 443, HasAcme: false) });
         _cluster.Run("db", Text("db"), on: "m1");
 
-        var verdict = Deploy(Unit("web", Container("PublishPort=443:80", $"MachineOf={peer}.service")) with { TargetState = target });
+        var verdict = Deploy(Unit("web", Container("PublishPort=0.0.0.0:443:80", $"MachineOf={peer}.service")) with { TargetState = target });
 
         Assert.Equal(expected, verdict.About("collides with the ingress"));
     }
@@ -169,7 +169,7 @@ public sealed class MachineRulesTests
         Assert.Equal(expected, Deploy(_cluster.Run("web@1", Text("v", $"Surge=true\n{demands}", settings))).About("cannot share"));
 
     [Theory]
-    [InlineData("PublishPort=8080:80", Ruling.Refused)]
+    [InlineData("PublishPort=0.0.0.0:8080:80", Ruling.Refused)]
     [InlineData("PublishPort=127.0.0.1:8080:80", Ruling.Refused)]
     [InlineData("PublishPort=127.0.0.1::80", Ruling.Accepted)]
     [InlineData("ContainerName=web", Ruling.Refused)]

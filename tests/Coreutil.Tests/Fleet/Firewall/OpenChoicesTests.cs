@@ -49,7 +49,7 @@ public sealed class OpenChoicesTests
     {
         var snapshot = ClusterAt(addresses) with { HasPortChoice = true };
 
-        Assert.Equal($"coreutil setup --network {network}", Assert.Single(AlertsOf(snapshot)).Next);
+        Assert.Matches($"^coreutil setup --network '?{network}'?$", Assert.Single(AlertsOf(snapshot)).Next);
         Assert.All(network.Split(','), one => Assert.True(PublicAddress.IsIn(IPNetwork.Parse(one))));
         Assert.Empty(AlertsOf(snapshot with { PublicNetworks = network }));
     }

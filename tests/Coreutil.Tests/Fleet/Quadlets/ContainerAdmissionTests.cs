@@ -22,10 +22,10 @@ public sealed class ContainerAdmissionTests
         RegistrySnapshot.Empty with { Machines = RegistrySnapshot.Empty.Machines.AddRange(_machines.ToDictionary(one => one.Id)) };
 
     [Theory]
-    [InlineData("PublishPort=443:80\n[X-Fleet]\nMachineID=front", "^refused: .*PublishPort=443 collides with the ingress .*Route=")]
-    [InlineData("PublishPort=80:80", "^noted: .*collides with the ingress")]
-    [InlineData("PublishPort=80:80\n[X-Fleet]\nMachineID=podman", "^$")]
-    [InlineData("PublishPort=443:443/udp\nPublishPort=81:80\n[X-Fleet]\nPort=80", "^$")]
+    [InlineData("PublishPort=0.0.0.0:443:80\n[X-Fleet]\nMachineID=front", "^refused: .*PublishPort=443 collides with the ingress .*Route=")]
+    [InlineData("PublishPort=0.0.0.0:80:80", "^noted: .*collides with the ingress")]
+    [InlineData("PublishPort=0.0.0.0:80:80\n[X-Fleet]\nMachineID=podman", "^$")]
+    [InlineData("PublishPort=0.0.0.0:443:443/udp\nPublishPort=0.0.0.0:81:80\n[X-Fleet]\nPort=80", "^$")]
     [InlineData("Network=host\n[X-Fleet]\nPort=80\nMachineID=front", "^noted: .* Port=80 collides")]
     [InlineData("Timezone=local\n[X-Fleet]\nMachineID=front", "^refused: .*Timezone= needs Podman")]
     [InlineData("Timezone=local", "^$")]
@@ -43,7 +43,7 @@ public sealed class ContainerAdmissionTests
     {
         var present = Plan("") with { TargetMachine = "front" };
 
-        Assert.Matches("^refused", Judge(new(With(present), [present.With(Plan("PublishPort=80:80").Unit)])));
+        Assert.Matches("^refused", Judge(new(With(present), [present.With(Plan("PublishPort=0.0.0.0:80:80").Unit)])));
     }
 
     [Theory]

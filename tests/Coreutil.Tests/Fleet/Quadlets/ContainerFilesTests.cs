@@ -242,7 +242,7 @@ public sealed class ContainerFilesTests : IDisposable
     [InlineData("Network=back", "shares Network=shop-back")]
     [InlineData("Volume=data:/a", "shares Volume=shop-data")]
     [InlineData("ContainerName=same", "would replace each other's container")]
-    [InlineData("PublishPort=81:80", "PublishPort=81 collides")]
+    [InlineData("PublishPort=0.0.0.0:81:80", "PublishPort=81 collides")]
     public void Units_may_not_depend_on_the_chance_of_meeting(string line, string message)
     {
         Write("one", line);

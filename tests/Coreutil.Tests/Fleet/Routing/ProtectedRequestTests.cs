@@ -130,15 +130,15 @@ public sealed class ProtectedRequestTests
     }
 
     [Theory]
-    [InlineData("8080:80", true)]
+    [InlineData("0.0.0.0:8080:80", true)]
     [InlineData("0.0.0.0:8079-8081:79-81/tcp", true)]
     [InlineData("127.0.0.1:8080:80", false)]
-    [InlineData("2222:22", false)]
-    public void A_published_port_gets_a_warning(string port, bool warns)
+    [InlineData("0.0.0.0:2222:22", false)]
+    public void A_published_port_that_passes_the_password_is_named(string port, bool isNamed)
     {
         var box = SketchedCluster.Unit("box", SketchedCluster.Container($"PublishPort={port}", $"Port=80\nRoute=http://b.test\n{Team}"));
 
-        Assert.Equal(warns, string.Concat(_cluster.Judge(ProposalKind.Deployment, box).Warnings).Contains(port, StringComparison.Ordinal));
+        Assert.Equal(isNamed ? Ruling.Noted : Ruling.Accepted, _cluster.Judge(ProposalKind.Deployment, box).About(port));
     }
 
     [Theory]

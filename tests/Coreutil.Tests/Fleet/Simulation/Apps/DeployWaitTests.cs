@@ -174,7 +174,7 @@ public sealed class DeployWaitTests : IDisposable
     [Theory]
     [InlineData($"{OnFailure}[X-Fleet]\n{Routed}")]
     [InlineData($"{OnFailure}[Container]\nHealthCmd=true")]
-    [InlineData($"{OnFailure}[Container]\nPublishPort=81:80")]
+    [InlineData($"{OnFailure}[Container]\nPublishPort=0.0.0.0:81:80")]
     [InlineData("")]
     public void A_server_may_not_end(string settings) => _fleet.Expect(1, DeployContainer("exits", settings)).Says("has ended");
 
