@@ -59,7 +59,7 @@ Volume=earlier:/earlier
 [Service]
 Restart=always
 UNIT
-  fleetctl deploy --wait 0s --app pr-1 --expire 8760h --message 'a preview' preview
+  fleetctl deploy --wait 0s --app pr-1 --expire 8760h --share store-db --message 'a preview' preview
   echo 'in the directory' >/var/lib/pr-1/note
   echo 'in its own volume' >/var/lib/docker/volumes/pr-1-own/_data/note
   echo 'in the earlier volume' >/var/lib/docker/volumes/pr-1-earlier/_data/note

@@ -17,9 +17,21 @@ moment='^[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)
 # This is the longest timeout. A recovery that fails ends the deployment at once.
 [[ " $*" = *' --timeout'* ]] || set -- --timeout 1h "$@"
 
-# A preview may have no backups, and an archive would outlast it.
+# Lists each secret that the values name for the bucket or for further users, with commas between them.
+list_secrets() {
+  local word
+  for word in "$recipe/default.values" "$recipe/postgres.values" "$@"; do
+    word=${word#--set=} word=${word#--set-file=}
+    if [ -f "$word" ]; then cat "$word"; else printf %s "$word"; fi
+    echo
+  done | sed -En "s/^ *(BACKUP|PASSWORDS) *= *[\"']?([[:alnum:]_.-]+).*/\2/p" | sort -u | paste -sd, -
+}
+
+# A preview may have no backups, and an archive would outlast it. It needs the secrets of production to read that archive.
 files=("$recipe")
-[[ " $*" != *' --expire'* ]] || files=(--set IS_PREVIEW=yes "$recipe/db@.service" "$recipe/login.service")
+if [[ " $*" = *' --expire'* ]]; then
+  files=(--set IS_PREVIEW=yes --share "$(list_secrets "$@")" "$recipe/db@.service" "$recipe/login.service")
+fi
 
 set -- --app "$to" --set-file "$recipe/postgres.values" "$@" --set "RECOVER_FROM=$from" --set "RECOVER_TIME=$time" \
   --set "RECOVER_ID=recovered-$(date -u +%Y%m%d-%H%M%S)-$RANDOM" "${files[@]}"

@@ -55,15 +55,23 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
         return $"{string.Join(',', births.Split(',').Union(downloads))}+{newParents}";
     }
 
+    /// <summary>Returns the identity of a place that is set aside, which has no new parents.</summary>
+    public static string WithoutParents(string identity) => identity.Split('+') is [var births, _] ? $"{births}+0" : identity;
+
     /// <summary>Returns false if the place is gone or is another one, or if a foreign container has it.</summary>
     /// <exception cref="IOException">It cannot be deleted at present.</exception>
-    public async Task<bool> DeleteAsync(DataPlace place, string identity, CancellationToken cancel)
-    {
-        if (place.Kind == DataKind.Volume)
-        {
-            return await HasVolumeAsync(place, $"label={Label}={identity}", cancel) && await DeleteVolumeAsync(place.Name, cancel);
-        }
+    public Task<bool> DeleteAsync(DataPlace place, string identity, CancellationToken cancel) => place.Kind == DataKind.Volume
+        ? ClearVolumeAsync(place, identity, aside: null, cancel)
+        : ClearDirectoryAsync(place, identity, aside: null, cancel);
 
+    /// <summary>Like <see cref="DeleteAsync"/>, but the files go to another place. A second call finishes an interrupted one.</summary>
+    public Task<bool> SetAsideAsync(DataPlace place, string identity, DataPlace aside, CancellationToken cancel) =>
+        place.Kind == DataKind.Volume
+            ? ClearVolumeAsync(place, identity, aside, cancel)
+            : ClearDirectoryAsync(place, identity, aside, cancel);
+
+    private async Task<bool> ClearDirectoryAsync(DataPlace place, string identity, DataPlace? aside, CancellationToken cancel)
+    {
         var tools = new FileTools(time, cancel);
         string[] paths = PathsOf(place);
         string? path = Array.Find(paths, IsDirectory);
@@ -74,8 +82,12 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
 
         RefuseMounts(await tools.ResolveAsync(path));
         await DeleteBesideAsync(path, births, tools);
-        bool isLinked = Path.Exists(paths[0]) && File.ResolveLinkTarget(paths[0], returnFinalTarget: false)?.FullName == path;
-        await tools.RemoveAsync(isLinked ? paths : [path]);
+        if (Path.Exists(paths[0]) && File.ResolveLinkTarget(paths[0], returnFinalTarget: false)?.FullName == path)
+        {
+            File.Delete(paths[0]);
+        }
+
+        await (aside is null ? tools.RemoveAsync(path) : tools.MoveAsync(path, PathsOf(aside)[Array.IndexOf(paths, path)]));
         var parents = paths.SelectMany(one => ParentsOf(one).Take(int.Parse(newParents, CultureInfo.InvariantCulture)));
         foreach (string parent in parents.Where(one => IsDirectory(one) && !Directory.EnumerateFileSystemEntries(one).Any()))
         {
@@ -125,9 +137,14 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
     private async Task<bool> HasVolumeAsync(DataPlace place, string filter, CancellationToken cancel) =>
         (await useEngine().RunAsync(["volume", "ls", "-q", $"--filter={filter}"], cancel)).Contains(place.Name);
 
-    private async Task<bool> DeleteVolumeAsync(string name, CancellationToken cancel)
+    private async Task<bool> ClearVolumeAsync(DataPlace place, string identity, DataPlace? aside, CancellationToken cancel)
     {
-        var engine = useEngine();
+        if (!await HasVolumeAsync(place, $"label={Label}={identity}", cancel))
+        {
+            return false;
+        }
+
+        var (engine, name) = (useEngine(), place.Name);
         string[] listUsers = ["ps", "--all", "-q", $"--filter=volume={name}"];
         string[] leftovers = await engine.RunAsync([.. listUsers, $"--filter=label={EngineCare.LabelOf(machineId)}"], cancel);
         if ((await engine.RunAsync(listUsers, cancel)).Except(leftovers).Any())
@@ -140,8 +157,30 @@ public sealed class OwnedPlaces(Func<EngineClient> useEngine, string machineId, 
             await engine.RunAsync(["rm", "--force", .. leftovers], cancel);
         }
 
-        RefuseMounts(string.Concat(await engine.RunAsync(["volume", "inspect", "--format={{.Mountpoint}}", "--", name], cancel)));
+        string files = await FindMountPointAsync(place, cancel);
+        RefuseMounts(files);
+        if (aside is not null)
+        {
+            await MoveFilesAsync(files, aside, identity, cancel);
+        }
+
         await engine.ForTransfer().RunAsync(["volume", "rm", "--", name], cancel);
         return true;
     }
+
+    /// <summary>No engine renames a volume, so its directory takes the place of that of a new one.</summary>
+    private async Task MoveFilesAsync(string files, DataPlace volume, string previewId, CancellationToken cancel)
+    {
+        await CreateAsync(volume, previewId, cancel);
+        string target = await FindMountPointAsync(volume, cancel);
+        if (Directory.Exists(files) && !Directory.EnumerateFileSystemEntries(target).Any())
+        {
+            await new FileTools(time, cancel).MoveAsync(files, target);
+        }
+
+        Directory.CreateDirectory(files);
+    }
+
+    private async Task<string> FindMountPointAsync(DataPlace volume, CancellationToken cancel) =>
+        string.Concat(await useEngine().RunAsync(["volume", "inspect", "--format={{.Mountpoint}}", "--", volume.Name], cancel));
 }

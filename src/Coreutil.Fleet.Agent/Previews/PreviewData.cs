@@ -20,6 +20,8 @@ namespace Coreutil.Fleet.Previews;
 public sealed partial class PreviewData(
     OwnedPlaces places, string path, IKeysApi keys, RegistryKeys layout, string machineId, TimeProvider time, ILogger log)
 {
+    private const string LeftAlone = "is left alone, because somebody has replaced it, or given it to another container";
+
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
 
     /// <summary>Without claims, only a restored registry or a lost disk can leave a key of this machine.</summary>
@@ -51,7 +53,7 @@ public sealed partial class PreviewData(
 
     public required Func<IEnumerable<UnitPlaces>> ListLoaded { get; init; }
 
-    /// <summary>Removes this machine's other notes about deleted data.</summary>
+    /// <summary>Removes this machine's other notes about data that has left its place.</summary>
     public required Action<DataPlace> OnDeleted { get; init; }
 
     /// <summary>The orders that the agent follows. Null until it has read its units.</summary>
@@ -84,6 +86,12 @@ public sealed partial class PreviewData(
         if (!preview.IsActive)
         {
             throw new InvalidDataException("its preview has ended");
+        }
+
+        // The unit may name the new place of data that this machine has not set aside yet.
+        foreach (var claim in _claims.Where(claim => claim.Preview == id && FindAside(claim, preview) is { } aside && unit.Uses(aside)))
+        {
+            await _locks.RunAsync(claim.Place, () => SetAsideIfTakenAsync(claim, cancel), cancel);
         }
 
         foreach (var place in unit.Created.Where(place => !IsClaimed(place)))
@@ -162,6 +170,12 @@ public sealed partial class PreviewData(
             }
         }
 
+        // The load of the unit that needs the place reports a failure.
+        foreach (var claim in claims.Where(claim => FindAside(claim, FindPreview(previews, claim.Preview)) is not null))
+        {
+            await ExpectedFailure.TryAsync(_locks.RunAsync(claim.Place, () => SetAsideIfTakenAsync(claim, cancel), cancel));
+        }
+
         using var turn = await _keyTurns.TakeAsync(cancel);
         string[] held = [.. _claiming, .. _claims.Select(claim => claim.Preview)];
         var needed = held.Select(id => layout.PreviewHolder(id, machineId));
@@ -179,6 +193,9 @@ public sealed partial class PreviewData(
     [LoggerMessage(220, LogLevel.Information, "The data {Place} of a preview {Outcome}")]
     private static partial void LogOutcome(ILogger log, DataPlace place, string outcome);
 
+    private static DataPlace? FindAside(DataClaim claim, Preview? preview) =>
+        preview is { IsActive: true } && preview.Aside?.GetValueOrDefault(claim.Place.Key) is { } key ? DataPlace.Parse(key) : null;
+
     private bool IsClaimed(DataPlace place) => _claims.Any(claim => claim.Place == place);
 
     /// <summary>Returns the claims of other previews on the unit's data.</summary>
@@ -192,6 +209,7 @@ public sealed partial class PreviewData(
     private async Task ReleaseAsync(DataClaim claim, string user, CancellationToken cancel)
     {
         await DeleteIfEndedAsync(claim, cancel);
+        await SetAsideIfTakenAsync(claim, cancel);
         Drop(claim, $"stays, because {user} uses it");
     }
 
@@ -244,6 +262,33 @@ public sealed partial class PreviewData(
         }
     }
 
+    /// <summary>The claim on the new place comes first, so that no crash leaves files that the preview's end would miss.</summary>
+    /// <exception cref="IOException">The files cannot be moved at present.</exception>
+    private async Task SetAsideIfTakenAsync(DataClaim claim, CancellationToken cancel)
+    {
+        if (!_claims.Contains(claim) || FindAside(claim, FindPreview(await ReadAsync(cancel), claim.Preview)) is not { } aside)
+        {
+            return;
+        }
+
+        if (ListLoaded().FirstOrDefault(one => one.Uses(claim.Place)) is { } user)
+        {
+            throw new IOException($"{claim.Place} of a preview cannot be set aside while {user.Unit} is loaded");
+        }
+
+        var moved = claim with { Identity = OwnedPlaces.WithoutParents(claim.Identity), Place = aside };
+        Save(claims => [.. claims.Prepend(moved).Distinct()]);
+        if (await places.SetAsideAsync(claim.Place, claim.Identity, aside, cancel))
+        {
+            OnDeleted(claim.Place);
+            Drop(claim, $"is set aside as {aside}");
+        }
+        else
+        {
+            Drop(claim, LeftAlone);
+        }
+    }
+
     /// <summary>Leaves the claim as it is while a unit of the preview is still loaded.</summary>
     private async Task DeleteAsync(DataClaim claim, CancellationToken cancel)
     {
@@ -259,7 +304,7 @@ public sealed partial class PreviewData(
         }
         else if (users.Length == 0)
         {
-            Drop(claim, "is left alone, because somebody has replaced it, or given it to another container");
+            Drop(claim, LeftAlone);
         }
     }
 

@@ -9,16 +9,13 @@ namespace Coreutil.Fleet.Previews;
 /// <param name="Used">All that its file names.</param>
 public sealed record UnitPlaces(string Unit, DataPlace[] Created, DataPlace[] Used)
 {
-    private static readonly (string Setting, string Root)[] _directories =
-        [("StateDirectory", "/var/lib"), ("CacheDirectory", "/var/cache"), ("LogsDirectory", "/var/log")];
-
     /// <param name="imageVolumes">The values of <c>--volume</c> for the paths that only its image declares.</param>
     public static UnitPlaces Of(string unit, string text, string[] imageVolumes)
     {
         var file = new UnitFile(UnitText.Read(text));
         var volumes = imageVolumes.Select(ContainerVolume.Parse).Concat(ContainerSection.Of(unit, file)?.Volumes ?? []);
         DataPlace[] mounted = [.. volumes.Where(one => one.Source.Length > 0).Select(one => NamedData.OfVolume(one).Place)];
-        NamedData[] directories = [.. _directories.SelectMany(kind => NamedData.ReadDirectories(unit, file, kind.Setting, kind.Root))];
+        var directories = NamedData.ReadLastingDirectories(unit, file);
 
         // Only the unit manager knows the other specifiers, and it ignores a directory that leads out of its root.
         var plain = directories.Where(one => !one.Value.Split('/').Any(part => part is ".." or "private"));

@@ -32,6 +32,7 @@ public static class AdmissionRules
         (new LostPasswordRule(), ErrorCode.PasswordLost),
         (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),
+        (new StagingRule(), ErrorCode.OtherApp),
         (new GuestRule(), ErrorCode.SharedWithPreview),
         (new ContainerNameRule(), ErrorCode.AddressInUse),
         (new SurgeRule(), ErrorCode.AddressInUse),

@@ -108,10 +108,10 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
     /// <summary>The <see cref="Preview.Lifetime"/>. Zero makes the application permanent, and null leaves it as it is.</summary>
     public TimeSpan? Expire { get; init; }
 
-    /// <summary>Adds to the <see cref="Preview.Shares"/>.</summary>
+    /// <summary>Adds to what the application shares on purpose.</summary>
     public string[]? Shares { get; init; }
 
-    /// <summary>Refuses a preview that shares anything else with a permanent application.</summary>
+    /// <summary>Refuses an application that shares anything else with a permanent one, also if no file changes.</summary>
     public bool? IsIsolated { get; init; }
 
     public string? Commit { get; init; }

@@ -5,14 +5,18 @@ using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Api;
 
-/// <summary>A preview that must end, so that a command can succeed.</summary>
-internal sealed record Evicted(Preview Preview, Eviction Eviction);
+/// <summary>A preview that must stop, so that a command can succeed.</summary>
+/// <param name="Cause">Continues "because".</param>
+/// <param name="Taken">Its data whose name the command needs.</param>
+internal sealed record Evicted(Preview Preview, string Cause, DataPlace[] Taken);
 
 /// <summary>Finds the previews that are in the way of a permanent application or a drain, by trying the command without them.</summary>
 /// <param name="app">The application. Null for a drain.</param>
 /// <param name="findUnplaced">Returns the command's units that would get no machine in a cluster, or throws its refusal.</param>
 internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, Func<RegistrySnapshot, string[]> findUnplaced)
 {
+    private string NeedsData => $"it has a directory or a volume that {app} needs";
+
     /// <summary>Returns the cluster after the removal of these previews.</summary>
     public static RegistrySnapshot Without(RegistrySnapshot snapshot, IReadOnlyCollection<Preview> previews)
     {
@@ -38,7 +42,7 @@ internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, F
     /// <summary>Returns as few previews as suffice. If there is a choice, those with the nearest deadline go.</summary>
     /// <param name="newUnits">The command's units. A preview to which a permanent unit connects is no guest, and stays.</param>
     /// <exception cref="FleetApiException">The command is refused without the previews too.</exception>
-    public Evicted[] Find(IEnumerable<Job> newUnits)
+    public Evicted[] Find(IReadOnlyCollection<Job> newUnits)
     {
         var clients = snapshot.Jobs.Values.Where(job => !snapshot.IsOfPreview(job)).Concat(newUnits);
         List<Preview> gone =
@@ -46,7 +50,8 @@ internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, F
             .. snapshot.Previews.Values.Where(one => !one.IsRemoved && one.App != app && !PreviewRules.IsNeeded(one, clients, snapshot))
                 .OrderByDescending(one => one.Deadline ?? DateTimeOffset.MaxValue),
         ];
-        if (gone.Count == 0 || FindCause(snapshot, unplacedAnyway: []) is null)
+        var taken = gone.ToDictionary(one => one.Id, one => PreviewStops.FindTaken(one, newUnits, snapshot));
+        if (gone.Count == 0 || (taken.Values.All(places => places is []) && FindCause(snapshot, unplacedAnyway: []) is null))
         {
             return [];
         }
@@ -55,9 +60,10 @@ internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, F
         var evicted = new List<Evicted>();
         foreach (var preview in gone.ToArray())
         {
-            if (FindCause(Without(snapshot, [.. gone.Except([preview])]), unplacedAnyway) is { } cause)
+            string? cause = FindCause(Without(snapshot, [.. gone.Except([preview])]), unplacedAnyway);
+            if (taken[preview.Id] is not [] || (cause is not null && !HasLeft(preview)))
             {
-                evicted.Add(new(preview, new(cause, app)));
+                evicted.Add(new(preview, cause ?? NeedsData, taken[preview.Id]));
             }
             else
             {
@@ -67,6 +73,8 @@ internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, F
 
         return [.. evicted];
     }
+
+    private bool HasLeft(Preview preview) => preview is { IsActive: true, Stop: not null } && PreviewRules.UnitsOf(preview, snapshot) is [];
 
     /// <summary>Returns null if the command succeeds in this cluster as well as it can.</summary>
     private string? FindCause(RegistrySnapshot trial, string[] unplacedAnyway)
@@ -80,7 +88,8 @@ internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, F
             return refused.Code switch
             {
                 ErrorCode.AddressInUse => $"it has a route, a port or a container's name that {app} needs",
-                ErrorCode.DataInUse or ErrorCode.SharedWithPreview => $"it has a directory or a volume that {app} needs",
+                ErrorCode.DataInUse => NeedsData,
+                ErrorCode.SharedWithPreview => $"it has a directory, or a path of a host, that {app} needs",
                 ErrorCode.OtherApp => $"it has a unit whose name {app} needs",
                 _ => $"the units of {app} cannot run beside it",
             };

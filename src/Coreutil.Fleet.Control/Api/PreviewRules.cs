@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Jobs;
@@ -19,20 +20,19 @@ internal static class PreviewRules
     public static string? WhyMalformed(DeployRequest request) => request switch
     {
         { Expire: not null, App: null } => "--expire needs --app",
+        { Shares: not null, App: null } or { IsIsolated: true, App: null } => "--share and --isolated need --app",
         { Expire: { } lifetime } when lifetime < TimeSpan.Zero || lifetime > _longest => "--expire takes at most 8760h",
         { Shares: { } names } when names.Any(string.IsNullOrEmpty) => "--share takes names with commas between them",
         _ => null,
     };
 
     /// <summary>Returns the record that admission judges, or null for a permanent application.</summary>
-    /// <exception cref="FleetApiException">The application cannot be a preview, or the options need one.</exception>
+    /// <exception cref="FleetApiException">The application cannot be a preview.</exception>
     public static Preview? Foresee(DeployRequest request, string? app, RegistrySnapshot snapshot)
     {
         var present = snapshot.FindPreview(app);
         if ((request.Expire ?? present?.Lifetime) is not { Ticks: not 0 } lifetime)
         {
-            bool hasOption = request is { Shares: not null } or { IsIsolated: true };
-            ThrowIfRefused(hasOption ? "--share and --isolated are for a preview: add --app and --expire" : null, ErrorCode.Invalid);
             return null;
         }
 
@@ -54,7 +54,8 @@ internal static class PreviewRules
             .Where(host => !snapshot.Secrets.ContainsKey(CertificateRules.SecretOf(host)));
         DateTimeOffset? deadline = request.Expire is null && preview.Deadline is null ? null : now + preview.Lifetime;
         int renewals = snapshot.FindPreview(request.App) is { } present ? present.Renewals + 1 : 0;
-        return preview with { Deadline = deadline, Renewals = renewals, Hosts = [.. preview.Hosts.Union(hosts)] };
+        var resumed = PreviewStops.Resume(preview, scope.Proposal.Changed);
+        return resumed with { Deadline = deadline, Renewals = renewals, Hosts = [.. preview.Hosts.Union(hosts)] };
     }
 
     /// <summary>Returns what the deployment tells its user about the record.</summary>
@@ -81,6 +82,13 @@ internal static class PreviewRules
     /// <summary>True if the record of the data goes with the preview, because no other application has used it.</summary>
     public static bool Owns(Preview preview, DataRecord data) =>
         data.Uses.All(use => use.App == preview.App) && !preview.EarlierData.Contains(data.Place.Key);
+
+    /// <summary>Returns the units of the preview with their runs, in the order of their removal.</summary>
+    public static Job[] UnitsOf(Preview preview, RegistrySnapshot snapshot) =>
+    [
+        .. snapshot.Jobs.Values.Where(job => snapshot.FindPreviewOf(job)?.Id == preview.Id)
+            .OrderBy(job => (job.App is not null, AppRemoval.TurnOf(job.Name, job.Application))),
+    ];
 
     public static IEnumerable<string> HostsOf(IEnumerable<Job> jobs) =>
         jobs.SelectMany(job => job.Application.Routes.Concat(job.Application.Site.Redirects)).Select(route => route.Host);

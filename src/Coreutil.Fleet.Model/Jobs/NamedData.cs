@@ -76,6 +76,14 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
         }
     }
 
+    /// <summary>Returns the directories that the unit manager creates for the unit, and that outlast its stop.</summary>
+    public static NamedData[] ReadLastingDirectories(string unit, UnitFile file) =>
+    [
+        .. ReadDirectories(unit, file, "StateDirectory", "/var/lib"),
+        .. ReadDirectories(unit, file, "CacheDirectory", "/var/cache"),
+        .. ReadDirectories(unit, file, "LogsDirectory", "/var/log"),
+    ];
+
     public static NamedData OfVolume(ContainerVolume volume)
     {
         bool isAbsolute = volume.Source.StartsWith('/') && !volume.Source.Contains('\0', StringComparison.Ordinal);

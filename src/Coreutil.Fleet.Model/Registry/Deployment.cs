@@ -129,6 +129,9 @@ public sealed record DeployPlan(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsOfPreview { get; init; }
 
+    /// <summary>All that <c>--share</c> has named for a permanent application, also in its earlier deployments.</summary>
+    public string[]? Shares { get; init; }
+
     /// <summary>The units that are destroyed when all steps have succeeded.</summary>
     public DeployRemoval[] Removals { get => field ?? []; init; }
 

@@ -170,6 +170,13 @@ public sealed record RegistrySnapshot
 
     public bool IsOfPreview(Job job) => !Previews.IsEmpty && FindPreviewOf(job) is not null;
 
+    /// <summary>Returns what <c>--share</c> has named for an application. A new preview inherits none of that.</summary>
+    public string[] SharesOf(string? app)
+    {
+        var latest = Deployments.Values.LastOrDefault(one => one.Plan.App == app && one.Plan.Shares is not null);
+        return (FindPreview(app) is { } preview ? preview.Shares : latest?.Plan.Shares) ?? [];
+    }
+
     public StoredUnit? FindFile(string? hash) =>
         UnitFiles.TryGetValue(hash ?? "", out string? value) && RegistryJson.ReadUnit(value) is { } text ? new(hash!, text) : null;
 

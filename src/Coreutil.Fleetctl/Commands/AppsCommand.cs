@@ -7,6 +7,7 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Lists;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Sessions;
 
 namespace Coreutil.Fleetctl.Commands;
@@ -28,7 +29,7 @@ internal static class AppsCommand
         var columns = new Dictionary<string, Func<AppEntry, string>>
         {
             ["app"] = app => app.Name,
-            ["state"] = app => app.Preview is { IsActive: false } ? "ending" : StateOf([.. units[app.Name]], deployments[app.Name]),
+            ["state"] = app => StateOf(app.Preview, [.. units[app.Name]], deployments[app.Name]),
             ["running"] = app => $"{units[app.Name].Count(unit => unit.CountsAs(UnitRow.Running))}/{units[app.Name].Count()}",
             ["release"] = app => ListCommand.OrDash($"{ReleaseOf(app)?.Number}"),
             ["commit"] = app => ListCommand.OrDash(ReleaseOf(app)?.Plan.Commit),
@@ -41,7 +42,11 @@ internal static class AppsCommand
             ["addresses"] = app => OutputOption.ArrayOf(AddressesOf(app)),
         };
         request = request with { TerminalColumns = [("commit", "release")], IsFull = true };
-        return await ListCommand.PrintAsync(context, request, columns, apps.OrderBy(app => app.Name, StringComparer.Ordinal), cancel, json);
+        var sorted = apps.OrderBy(app => app.Name, StringComparer.Ordinal);
+        int code = await ListCommand.PrintAsync(context, request, columns, sorted, cancel, json);
+        var stopped = sorted.Select(app => app.Preview).OfType<Preview>().Where(preview => preview is { IsActive: true, Stop: not null });
+        context.Error.Note(stopped.Select(preview => $"the {PreviewStops.Describe(preview, "has stopped")}"));
+        return code;
 
         IEnumerable<string> AddressesOf(AppEntry app) => app.Units.SelectMany(unit => routes[Instance.ServiceOf(unit)]).Distinct();
 
@@ -49,11 +54,13 @@ internal static class AppsCommand
             deployments[app.Name].LastOrDefault(one => one is { Progress.Phase: OperationPhase.Done, Plan.Secret: null });
     }
 
-    private static string StateOf(UnitRow[] units, IEnumerable<Deployment> deployments)
+    private static string StateOf(Preview? preview, UnitRow[] units, IEnumerable<Deployment> deployments)
     {
         int running = units.Count(unit => unit.CountsAs(UnitRow.Running));
         return deployments.LastOrDefault()?.Progress switch
         {
+            _ when preview is { IsActive: false } => "ending",
+            _ when preview is { Stop: not null } => "stopped",
             { IsOver: false } => "deploying",
             { Phase: OperationPhase.Halted } => "halted",
             _ when units.Length == 0 => "stopped",

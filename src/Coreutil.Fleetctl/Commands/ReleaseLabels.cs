@@ -8,7 +8,7 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Commands;
 
-/// <summary>Adds to a deployment what is in no unit file, and so changes no hash: its commit, its message and its preview.</summary>
+/// <summary>Adds to a deployment what changes no unit file: its commit, its message, its end, and what it shares.</summary>
 internal sealed class ReleaseLabels
 {
     private readonly Option<string?> _message = new("--message", "-m") { Description = "A message for 'fleetctl history'" };
@@ -19,10 +19,13 @@ internal sealed class ReleaseLabels
 
     private readonly Option<string[]> _shares = new("--share")
     {
-        Description = "For a preview: hosts, services, secrets and directories of permanent applications that it uses on purpose",
+        Description = "Hosts, services, secrets and directories of other applications that this one uses on purpose. It is remembered",
     };
 
-    private readonly Option<bool> _isIsolated = new("--isolated") { Description = "Refuse a preview that shares more than --share names" };
+    private readonly Option<bool> _isIsolated = new("--isolated")
+    {
+        Description = "Refuse an application that shares more than --share has named, as is done for each preview",
+    };
 
     public ReleaseLabels(Command command) => Array.ForEach<Option>([_message, _expire, _shares, _isIsolated], command.Add);
 

@@ -60,8 +60,7 @@ public sealed class RecipeUpdateTests
         double begun = Now;
         await site.Laptop.TypeAsync($"""
             {Upgrade}
-            sed -i 's/pg-\(db\|password\|login\)/pg17-\1/; s/15433/15434/' feeds/*
-            fleetctl deploy --app feeds feeds
+            fleetctl deploy --app feeds --set DB=pg17 --set DB_PORT=5434 --set HOST=feeds.example.com feeds
             """);
         Report($"major upgrade: {await site.MeasurePauseAsync(begun):0.0} s");
         await site.Laptop.FailsAsync(Upgrade, "has tables already");

@@ -25,6 +25,20 @@ public sealed class PreviewTests
           [X-Fleet] MachineMetadata=role=worker >/other/own.service
         """;
 
+    // The volumes of the preview a-b and of the application a get the same names, on a machine with each engine.
+    private const string Rivals = """
+        set -e; mkdir /a /a-b
+        for role in member worker; do
+          box() { printf '%s\n' [Container] Image=localhost/box StopTimeout=0 "$@" [X-Fleet] MachineMetadata=role=$role; }
+          box "Volume=$role:/data" 'Exec=/busybox sleep 9999' >/a-b/$role.container
+          box "Volume=b-$role:/data" 'Exec=/busybox sleep 9999' >/a/$role.container
+        done
+        fleetctl deploy --wait 0s --app a-b --expire 1h /a-b
+        for role in member worker; do fleetctl exec a-b-$role /busybox touch /data/row; done
+        fleetctl deploy --wait 0s --app a /a 2>&1 | grep 'volume:a-b-member is set aside as volume:a-b-aside-'
+        for role in member worker; do fleetctl exec a-$role /busybox test ! -e /data/row; done
+        """;
+
     private const string HangingRemoval = """
         printf '%s\n' '#!/bin/sh' 'touch /run/removing; while [ -e /run/removing ]; do sleep 0.1; done; exec /bin/rm "$@"' |
           install /dev/stdin /usr/local/bin/rm
@@ -78,6 +92,12 @@ public sealed class PreviewTests
         await member.ShellAsync("fleetctl destroy --app kept 2>&1 | grep 'the data volume:kept-db on'");
         await worker.UntilAsync("test ! -s /var/lib/fleet/previews && ! systemctl list-units | grep kept");
         await worker.ShellAsync("podman volume exists kept-db && ls /var/lib/kept/state/srv/precious");
+
+        await member.ShellAsync(Rivals);
+        await member.ShellAsync(FindRowAside("docker"));
+        await worker.ShellAsync(FindRowAside("podman"));
+        await member.ShellAsync("fleetctl destroy --app a-b && docker volume inspect a-b-member && ! docker volume ls | grep aside");
+        await worker.UntilAsync("podman volume exists a-b-worker && ! podman volume ls | grep aside");
     }
 
     [Fact]
@@ -101,6 +121,9 @@ public sealed class PreviewTests
     }
 
     private static string OwnVolume => "docker volume ls -q | grep fleet-volume";
+
+    private static string FindRowAside(string engine) =>
+        $"ls \"$({engine} volume inspect -f '{{{{.Mountpoint}}}}' $({engine} volume ls -q | grep aside))/row\"";
 
     private static string Deploy(string app, string lifetime) => $"fleetctl deploy --wait 0s --app {app} --expire {lifetime} /app";
 

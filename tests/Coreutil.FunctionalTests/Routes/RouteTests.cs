@@ -98,7 +98,11 @@ public sealed class RouteTests : IAsyncDisposable
             cat own.pem >>roots.pem
             cat own.key own.pem | sed 's/$/\r/' | fleetctl secret set own
             """);
-        await DeployAsync("own", "Route=https://www.own.test https://other.test\nRouteCertificate=own");
+        string lack = await DeployAsync("own", "Route=https://www.own.test https://other.test\nRouteCertificate=own", exitCode: 1);
+        Assert.Contains("could not use this value of own: it is not for other.test", lack, StringComparison.Ordinal);
+
+        // This driver cannot read the secret.
+        await _site.RunAsync($"fleetctl --driver=etcd --endpoint {_site.Etcd} start own.service");
 
         string refusal = await _site.RunAsync("! cat server.pem server.key | fleetctl secret set own 2>&1");
 

@@ -47,13 +47,6 @@ internal sealed class DataCheck
         }
     }
 
-    /// <summary>Takes note of the data for which the deployment of a preview has warned that it is production's.</summary>
-    public void ReadSharing(string output)
-    {
-        string[] warnings = Array.FindAll(output.Split('\n'), line => line.StartsWith("WARNING", StringComparison.Ordinal));
-        _split.UnionWith(_newest.Keys.Where(data => warnings.Any(line => line.Has($"={Path.GetFileName(data)} ") || line.Has($"{data} "))));
-    }
-
     public IEnumerable<string> Judge(Step step)
     {
         Array.ForEach(step.After.Units, unit => _lastListed[unit.Name] = unit);

@@ -15,8 +15,7 @@ internal static class EndpointCheck
 
             // A host that production does not use is free for a preview.
             bool isInUse = sight.Units.Any(unit => unit.Desired != "inactive" && unit.Text.Has(host));
-            bool isFree = !isInUse || sight.SharedHosts.Contains(host);
-            var guests = sight.Starts.Where(start => isFree && PreviewUser.Owns(start.Unit)).Select(start => start.Serial);
+            var guests = sight.Starts.Where(start => !isInUse && PreviewUser.Owns(start.Unit)).Select(start => start.Serial);
             faults.AddRange(reached.Except(fit).Except(guests).Select(serial => $"endpoint: {host} leads to #{serial}"));
             if (fit.Length > 0 && reached.Length == 0)
             {

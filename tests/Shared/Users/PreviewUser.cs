@@ -56,6 +56,9 @@ internal sealed partial class PreviewUser(UserSession session, IUserCluster clus
     [GeneratedRegex(@"Connect=(\w+):1")]
     private static partial Regex Connection();
 
+    [GeneratedRegex(@"(?:Credential\w*|RoutePassword)=(?:\w+=)?([\w-]+)")]
+    private static partial Regex SecretUse();
+
     private async Task<string> ReadHistoryAsync()
     {
         var numbers = new List<string>();
@@ -70,8 +73,15 @@ internal sealed partial class PreviewUser(UserSession session, IUserCluster clus
 
     private Order Deploy()
     {
-        CopyFiles(apps[random.Chance(80) ? 0 : 1]);
-        string options = $"--app {App} --prune --expire {random.Of("40s", "10h", "10h")} {random.Of("", "", "--strict", "--isolated")}";
+        var app = apps[random.Chance(80) ? 0 : 1];
+        CopyFiles(app);
+
+        // The user may share the secrets and the database, but never a host or a directory.
+        string text = string.Concat(app.Files.Select(file => file.Content));
+        var secrets = SecretUse().Matches(text).Select(use => use.Groups[1].Value);
+        var services = Connection().Matches(text).Select(use => $"{app.Name}-{use.Groups[1].Value}");
+        string share = string.Concat(secrets.Union(services).Select(name => $" --share {name}")).Trim();
+        string options = $"--app {App} --prune --expire {random.Of("40s", "10h", "10h")} {random.Of(share, share, "", "--isolated")}";
 
         // Some deployments stay under way, as when a pipeline is cancelled.
         return new("deploy", $"--wait {random.Of("1s", "1s", "1s", "1h")} --timeout 30s {options} {Folder}")

@@ -50,9 +50,6 @@ internal sealed record Sight(ListedUnit[] Units, ProgramStart[] Starts, string? 
     /// <summary>The programs that ran on a machine at the end of its drain. Their move may have begun.</summary>
     public ImmutableHashSet<int> Undrained { get; init; } = [];
 
-    /// <summary>The hosts of which a deployment has warned that a preview takes their visitors.</summary>
-    public ImmutableHashSet<string> SharedHosts { get; init; } = [];
-
     public IEnumerable<ProgramStart> Running => Starts.Where(start => start.State == ProgramState.Running);
 
     public bool HasAllMachines => Off is null && Drained.IsEmpty;

@@ -57,9 +57,6 @@ internal sealed class UserSession(IUserCluster cluster)
         lock (_data)
         {
             _data.Read(output, Sight);
-            _data.ReadSharing(order.App == PreviewUser.App ? output : "");
-            var shared = EndpointCheck.Hosts.Where(host => order.App != PreviewUser.App && output.Has($"it takes the visitors of {host}"));
-            Sight = Sight with { SharedHosts = Sight.SharedHosts.Union(shared) };
         }
 
         if (_guest.Judge(order, exit, output, Sight) is { } harm)

@@ -1,4 +1,3 @@
-using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
 
@@ -7,7 +6,7 @@ namespace Coreutil.Fleet.Admission.Guests;
 /// <summary>A preview shares nothing with a permanent application by accident. What its user has stated is left out.</summary>
 internal sealed class GuestRule : IAdmissionRule
 {
-    /// <summary>Each warning names another thing.</summary>
+    /// <summary>Each note names another thing.</summary>
     public int MostTexts => int.MaxValue;
 
     public IEnumerable<Violation> Find(Outcome outcome)
@@ -44,36 +43,33 @@ internal sealed class GuestRule : IAdmissionRule
         where file is not null
         select Job.Planned(step.Unit, file, step.Target) with { App = app };
 
+    /// <summary>The stored files of a preview go on with what they share. A changed file brings other code, so it must state all.</summary>
     private static IEnumerable<Violation> JudgeGuests(Sharing[] unstated, Proposal proposal)
     {
-        if (proposal.IsIsolated && unstated is [var first, ..])
+        bool bringsFiles = proposal is { IsDeployment: true, IsRollback: false }
+            && proposal.Changed.Any(job => proposal.Before.Jobs.GetValueOrDefault(job.Name)?.Unit != job.Unit);
+        if (unstated is not [] && (bringsFiles || proposal.IsIsolated))
         {
-            string list = string.Concat(unstated.Select(one => $"\n  {one}"));
-            string text = $"--isolated refuses this preview:{list}\nGive it its own, or add {OptionFor(unstated)} for what is meant";
-            return [new(Key: "", text, first.Guest.Name) { Weight = Weight.Always }];
+            return [Sharing.RefuseAll($"the preview {proposal.App} would touch production", unstated)];
         }
 
-        string command = proposal.IsDeployment ? "add" : "deploy it with";
-        return unstated.Select(one => new Violation(KeyOf(one), $"{one}: give the preview its own, or {command} {OptionFor(one)}")
-        {
-            Unit = one.Guest.Name,
-            Weight = one.Harm is null ? Weight.Warning : Weight.IfNew,
-        });
+        return
+            from one in unstated
+            let text = $"{one}: give the preview its own, or deploy it with {Sharing.OptionFor(one)}"
+            select new Violation(KeyOf(one), text, one.Guest.Name) { Weight = Weight.IfNewUnlessRollback };
     }
 
     /// <summary>
-    /// The preview was there first, so it takes no visitors that the permanent unit had. But it would delete that unit's files. The
-    /// refusal makes the deployment of an application end the preview (<see cref="Api.PreviewEvictions"/>).
+    /// The preview was there first, but would take the permanent unit's visitors, or delete its files. The refusal makes the deployment
+    /// of an application stop the preview (<see cref="Api.PreviewEvictions"/>).
     /// </summary>
     private static Violation JudgeOwner(Sharing sharing, Proposal proposal)
     {
-        string text = $"{sharing}: change or destroy the preview {proposal.FindPreviewOf(sharing.Guest)!.App}";
-        bool evicts = sharing.Harm == Harm.DeletesFiles && proposal is { IsDeployment: true, App: not null };
-        return new(KeyOf(sharing), text, sharing.Owner.Name) { Weight = evicts ? Weight.IfNew : Weight.Warning };
+        string app = proposal.FindPreviewOf(sharing.Guest)!.App;
+        string text = $"{sharing}: change the preview, or run 'fleetctl destroy --app {app}'";
+        bool isOfUpstream = !proposal.IsDeployment && sharing.Owner.Application.Used is null;
+        return new(KeyOf(sharing), text, sharing.Owner.Name) { Weight = isOfUpstream ? Weight.Note : Weight.IfNew };
     }
 
     private static string KeyOf(Sharing one) => $"{one.Guest.App} {one.Name} {one.Risk}";
-
-    private static string OptionFor(params Sharing[] things) =>
-        $"--share {ShellWord.QuoteIfNeeded(string.Join(',', things.Select(one => one.Name).Distinct()))}";
 }

@@ -25,6 +25,9 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
     /// <summary>The record that the application of a deployment will have. Null if it is permanent then.</summary>
     public Preview? Preview { get; init; }
 
+    /// <summary>What the permanent application of a deployment shares on purpose.</summary>
+    public string[] Shares { get; init; } = [];
+
     /// <inheritdoc cref="Api.DeployRequest.IsIsolated"/>
     public bool IsIsolated { get; init; }
 

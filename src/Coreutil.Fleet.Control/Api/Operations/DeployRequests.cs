@@ -77,7 +77,7 @@ internal sealed class DeployRequests(OperationContext context)
         var verdict = request.Secret is null
             ? await new UnitAdmission(context).JudgeAsync(planner.Scope.Proposal, cancel)
             : await context.SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, cancel);
-        verdict = verdict.And(new() { Notes = [.. evicted.Select(Evictor.DescribePlanned)] });
+        verdict = verdict.And(new() { Notes = evictor.DescribePlanned(evicted, snapshot) });
         var deployment = planner.Plan(verdict, context.Time.GetUtcNow(), context.Requester.Name);
         deployment = await new PreviewRecords(context).RenewAsync(deployment, request, planner, cancel);
         if (request.IsDryRun)

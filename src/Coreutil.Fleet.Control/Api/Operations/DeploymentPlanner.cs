@@ -30,7 +30,12 @@ internal sealed class DeploymentPlanner
         // Files that make no sense now may do so after the application's present deployment, so they wait for that too.
         string? app = _scope is null ? request.App : _scope.App;
         var preview = PreviewRules.Foresee(request, app, snapshot);
-        var proposal = (_scope?.Proposal ?? new(snapshot, [])) with { Preview = preview, IsIsolated = request.IsIsolated == true };
+        var proposal = (_scope?.Proposal ?? new(snapshot, [])) with
+        {
+            Preview = preview,
+            Shares = preview is null ? [.. snapshot.SharesOf(app).Union(request.Shares ?? [])] : [],
+            IsIsolated = request.IsIsolated == true,
+        };
         _scope = _scope is null ? null : _scope with { Proposal = proposal };
         string[] services = [.. proposal.Changed.Select(job => job.Service).Union(proposal.Removed.Select(Instance.ServiceOf))];
         string title = secrets is [var first, ..] ? $"a change of the secret {first.Name}" : CommandQueue.TitleOfDeployment(app);
@@ -143,6 +148,7 @@ internal sealed class DeploymentPlanner
             App = Scope.App,
             Commit = _request.Commit,
             Message = _request.Message,
+            Shares = Scope.Proposal.Shares is [] ? null : Scope.Proposal.Shares,
             Removals = Scope.Removals,
             IsOfPreview = Intent.IsOfPreview,
             Reservation = Intent.IsOfPreview ? Claims.KeptByPreview(Intent.Needs, Scope.App!, Snapshot) : Intent.Needs,

@@ -18,10 +18,11 @@ internal sealed class DrainRequests(OperationContext context)
     {
         var snapshot = await context.ReadAsync(cancel);
         var evicted = Evictor.FindInWayOfDrain(machineIds, limits, snapshot);
+        string[] notes = new Evictor(context).DescribePlanned(evicted, snapshot);
         snapshot = PreviewEvictions.Without(snapshot, [.. evicted.Select(one => one.Preview)]);
         string[]? outages = await new Forecasts(context).WarnOfShutdownAsync(machineIds, isDryRun: true, snapshot, cancel);
         var report = MoveReports.OfDrain(ClusterState.Of(snapshot), machineIds, most, limits);
-        return report with { Warnings = outages, Notes = evicted is [] ? null : [.. evicted.Select(Evictor.DescribePlanned)] };
+        return report with { Warnings = outages, Notes = notes is [] ? null : notes };
     }
 
     /// <summary>Begins the drain of a request, and warns of what the shutdown of its machines would take down.</summary>

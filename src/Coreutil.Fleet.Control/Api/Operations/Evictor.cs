@@ -2,18 +2,25 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api.Operations;
 
-/// <summary>Ends the previews that would fail or hold up a permanent application or a drain.</summary>
+/// <summary>Stops the previews that would fail or hold up a permanent application or a drain.</summary>
 internal sealed class Evictor(OperationContext context)
 {
-    public static string DescribePlanned(Evicted one) => $"the preview {one.Preview.App} would end, because {one.Eviction.Cause}";
+    /// <summary>Returns the notes of a dry run.</summary>
+    public string[] DescribePlanned(Evicted[] evicted, RegistrySnapshot snapshot) =>
+    [
+        .. from one in evicted
+           where one.Preview.IsActive
+           select $"the {PreviewStops.Describe(PreviewStops.Plan(one, app: null, snapshot, context.Time.GetUtcNow()), "would stop")}",
+    ];
 
-    /// <summary>Files without an application end no preview, because their user may only have forgotten its name.</summary>
+    /// <summary>Files without an application stop no preview, because their user may only have forgotten its name.</summary>
     public Evicted[] FindInWayOfDeployment(DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner)
     {
         if (request is not { App: not null, Secret: null } || planner.Intent.IsOfPreview)
@@ -46,39 +53,61 @@ internal sealed class Evictor(OperationContext context)
         }
     }
 
-    /// <summary>The command waits until the previews are removed, so that its units find none of their files.</summary>
+    /// <summary>The command waits until the units of the previews have stopped, and no record ties it to their data.</summary>
     /// <param name="app">Null for a drain.</param>
     /// <exception cref="FleetApiException">The command must wait.</exception>
     public async Task EvictAsync(Evicted[] evicted, string? app, RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        // The command has its own ticket at this time, so the end needs another one.
-        var other = context with { Requester = new(context.Requester.Name) };
-        foreach (var (preview, eviction) in evicted.Where(one => one.Preview.IsActive))
+        var now = context.Time.GetUtcNow();
+        var stopped = new List<Preview>();
+        foreach (var one in evicted.Where(one => one.Preview.IsActive))
         {
-            await other.Queue.CancelAsync(new(new(preview.App), "command that needs the place of this preview"), cancel);
-            if ((await context.ReadAsync(cancel)).OpenDeployments.FirstOrDefault(one => one.Plan.App == preview.App) is { } running)
-            {
-                await GuestDeployments.HaltAsync(running, $"its preview ends, because {eviction.Cause}", context.Registry, cancel);
-                continue;
-            }
-
-            try
-            {
-                await new PreviewRecords(other).BeginEndAsync(preview, cancel, eviction);
-                context.RecordSideEffect($"destroy --app {preview.App}, because {eviction.Cause}");
-            }
-            catch (FleetApiException raced) when (raced.Code == ErrorCode.Busy)
-            {
-                // The preview has changed since the snapshot. The command waits for its end below, and its next request tries again.
-            }
+            stopped.Add(PreviewStops.Plan(one, app, snapshot, now));
+            await StopAsync(one.Preview, stopped[^1], cancel);
         }
 
-        var ending = snapshot.Previews.Values.Where(one => one is { IsRemoved: false, Eviction: { } eviction } && eviction.For == app);
-        if (evicted.Concat(ending.Select(one => new Evicted(one, one.Eviction!))).ToArray() is [var first, ..] all)
+        if (stopped.Concat(snapshot.Previews.Values.Where(IsLeaving)).DistinctBy(one => one.Id).ToArray() is [var first, ..] all)
         {
-            var reasons = all.DistinctBy(one => one.Preview.Id)
-                .Select(one => $"The preview {one.Preview.App} ends, because {one.Eviction.Cause}.");
-            throw Busy(PreviewRecords.EndOf(first.Preview) with { Reason = string.Join(' ', reasons) });
+            string reason = string.Join(' ', all.Select(one => $"The {PreviewStops.Describe(one, "stops")}."));
+            throw Busy(new Blocker($"the stop of the preview {first.App}", Claims.Application(first.App)) with { Reason = reason });
+        }
+
+        if (evicted is [var ending, ..])
+        {
+            throw Busy(PreviewRecords.EndOf(ending.Preview));
+        }
+
+        bool IsLeaving(Preview one)
+        {
+            if (one is not { IsActive: true, Stop: { } stop } || stop.For != app)
+            {
+                return false;
+            }
+
+            return PreviewStops.IsStopping(one, snapshot, now) || PreviewStops.FindRecordsToRename(one, snapshot).Any();
+        }
+    }
+
+    /// <summary>The command waits in any case, so its next request repeats a stop that has failed.</summary>
+    private async Task StopAsync(Preview preview, Preview stopped, CancellationToken cancel)
+    {
+        // The command has its own ticket at this time, so the stop needs another one.
+        var other = context with { Requester = new(context.Requester.Name) };
+        string cause = stopped.Stop!.Cause;
+        await other.Queue.CancelAsync(new(new(preview.App), "command that needs the place of this preview"), cancel);
+        if ((await context.ReadAsync(cancel)).OpenDeployments.FirstOrDefault(one => one.Plan.App == preview.App) is { } running)
+        {
+            await GuestDeployments.HaltAsync(running, $"its preview stops, because {cause}", context.Registry, cancel);
+        }
+
+        try
+        {
+            await new PreviewRecords(other).StopAsync(preview, stopped, cancel);
+            context.RecordSideEffect($"stop the preview {preview.App}, because {cause}");
+        }
+        catch (FleetApiException raced) when (raced.Code == ErrorCode.Busy)
+        {
+            // The preview has changed since the snapshot.
         }
     }
 }

@@ -6,7 +6,7 @@ using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api.Operations;
 
-/// <summary>Writes the record of a preview: a deployment renews it, and an end marks it for the engine's loop, which removes it.</summary>
+/// <summary>Writes the record of a preview: a deployment renews it, and a stop or an end marks it. The engine's loop removes it.</summary>
 internal sealed class PreviewRecords(OperationContext context)
 {
     /// <summary>Returns what a command waits for while this preview is being removed.</summary>
@@ -35,17 +35,22 @@ internal sealed class PreviewRecords(OperationContext context)
     }
 
     /// <summary>Marks the preview as ended. That takes turns with its deployments, so no unit is created after the end.</summary>
-    public Task BeginEndAsync(Preview preview, CancellationToken cancel, Eviction? eviction = null)
+    public Task BeginEndAsync(Preview preview, CancellationToken cancel) =>
+        TakeTurnAsync(preview, (_, limit) => WriteAsync(preview, preview with { Ended = context.Time.GetUtcNow() }, limit), cancel);
+
+    /// <summary>Destroys the units of a preview that is in the way. The record comes first, because it has the reason.</summary>
+    public Task StopAsync(Preview preview, Preview stopped, CancellationToken cancel)
     {
-        var removal = EndOf(preview);
-        var intent = new Intent(removal.Title, Reservation.Of([new(removal.Resource)]));
-        var ended = preview with { Ended = context.Time.GetUtcNow(), Eviction = eviction };
-        var change = new Change<Preview>(intent, async limit =>
+        return TakeTurnAsync(preview, DestroyUnitsAsync, cancel);
+
+        async Task DestroyUnitsAsync(RegistrySnapshot snapshot, CancellationToken limit)
         {
-            await WriteAsync(preview, ended, limit);
-            return ended;
-        });
-        return context.NewGate().PassAsync(_ => change, cancel);
+            await WriteAsync(preview, stopped, limit);
+            foreach (var job in PreviewRules.UnitsOf(preview, snapshot))
+            {
+                await RegistryCall.RunAsync(() => context.Registry.DestroyJobAsync(job.Name, limit));
+            }
+        }
     }
 
     /// <summary>
@@ -85,6 +90,19 @@ internal sealed class PreviewRecords(OperationContext context)
         }
 
         return [.. warnings];
+    }
+
+    private Task<Preview> TakeTurnAsync(Preview preview, Func<RegistrySnapshot, CancellationToken, Task> write, CancellationToken cancel)
+    {
+        var removal = EndOf(preview);
+        var intent = new Intent(removal.Title, Reservation.Of([new(removal.Resource)]));
+        return context.NewGate().PassAsync(Prepare, cancel);
+
+        Change<Preview> Prepare(RegistrySnapshot snapshot) => new(intent, async limit =>
+        {
+            await write(snapshot, limit);
+            return preview;
+        });
     }
 
     /// <exception cref="FleetApiException">Another command has changed the record, so this one must wait and try again.</exception>

@@ -6,6 +6,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Engine.Previews;
@@ -110,10 +111,23 @@ public sealed class PreviewLoop(
             return;
         }
 
+        foreach (var data in PreviewStops.FindRecordsToRename(preview, snapshot))
+        {
+            await RenameAsync(data, DataPlace.Parse(preview.Aside![data.Place.Key]), cancel);
+        }
+
         if (snapshot.OpenDeployments.All(deployment => deployment.Plan.App != preview.App))
         {
             await DeployNewSecretsAsync(preview, snapshot, cancel);
         }
+    }
+
+    /// <summary>The new record comes first, so the data is always listed. Its write fails if an earlier pass has made it.</summary>
+    private async Task RenameAsync(DataRecord data, DataPlace aside, CancellationToken cancel)
+    {
+        var renamed = new DataRecord(aside.Kind, aside.Name, [.. data.Uses.Select(use => use with { IsPlaced = false })]);
+        await registry.ChangeDataAsync(new(aside, Present: null, renamed), cancel);
+        await registry.ChangeDataAsync(new(data.Place, data, Wanted: null), cancel);
     }
 
     /// <summary>Each value gets one attempt. After a failure, <c>status</c> names the units that have the old one.</summary>

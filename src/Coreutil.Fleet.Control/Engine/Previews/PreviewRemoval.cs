@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -40,8 +39,8 @@ internal sealed class PreviewRemoval(IRegistry registry, Func<string, DataPlace,
             return;
         }
 
-        Job[] units = [.. snapshot.Jobs.Values.Where(job => snapshot.FindPreviewOf(job)?.Id == preview.Id)];
-        foreach (var job in units.OrderBy(job => (job.App is not null, AppRemoval.TurnOf(job.Name, job.Application))))
+        var units = PreviewRules.UnitsOf(preview, snapshot);
+        foreach (var job in units)
         {
             await registry.DestroyJobAsync(job.Name, cancel);
         }

@@ -21,8 +21,11 @@ public sealed record Preview(
     /// <summary>The hosts, services, secrets and directories of permanent applications that it shares on purpose.</summary>
     public string[]? Shares { get; init; }
 
-    /// <summary>Set if it ends because it is in the way.</summary>
-    public Eviction? Eviction { get; init; }
+    /// <summary>Set if it has lost its units because it was in the way, until its next deployment.</summary>
+    public PreviewStop? Stop { get; init; }
+
+    /// <summary>The keys of its data whose names permanent units have taken, with the keys under which the machines keep it.</summary>
+    public Dictionary<string, string>? Aside { get; init; }
 
     /// <summary>When its removal has begun. Nothing takes that back.</summary>
     public DateTimeOffset? Ended { get; init; }
@@ -38,6 +41,8 @@ public sealed record Preview(
     public IReadOnlyDictionary<string, string> Holders { get => field ?? ImmutableDictionary<string, string>.Empty; init; }
 }
 
-/// <param name="For">The permanent application that waits for the removal. Null for a drain.</param>
 /// <param name="Cause">Continues "because".</param>
-public sealed record Eviction(string Cause, string? For = null);
+/// <param name="Units">The units that it had.</param>
+/// <param name="Data">The keys of their directories and volumes.</param>
+/// <param name="For">The permanent application that waits for the stop. Null for a drain.</param>
+public sealed record PreviewStop(string Cause, DateTimeOffset Time, string[] Units, string[] Data, string? For = null);

@@ -33,18 +33,31 @@ public sealed class GuestTests : IDisposable
     [InlineData("", "BindPaths=/var/lib/private/notes:/mnt\n", "directory", "/var/lib/notes")]
     [InlineData("", "WorkingDirectory=/var/lib/notes\n", "directory", "/var/lib/notes")]
     [InlineData("", "WorkingDirectory=-%S//notes/.\n", "directory", "/var/lib/notes")]
-    public void Sharing_that_does_no_certain_harm_is_a_warning_unless_the_preview_is_isolated(
-        string demands, string settings, string kind, string name)
+    public void A_preview_shares_nothing_until_that_is_stated_once(string demands, string settings, string kind, string name)
     {
         StartProduction();
         string deploy = Preview(Text("v9", demands, settings));
-        string sentence = $"pr-web.service shares the {kind} {name} with the permanent application shop, so ";
 
-        _fleet.Expect(1, $"{deploy} --isolated").Says(sentence);
+        _fleet.Expect(1, deploy).Says($"pr-web.service shares the {kind} {name} with the permanent application shop, so ");
         Assert.False(HasPreview);
-        _fleet.Type($"{deploy} --strict").Says($"WARNING: {sentence}");
 
-        Assert.DoesNotContain(" shares ", _fleet.Type($"{deploy} --isolated --share {name}"), StringComparison.Ordinal);
+        _fleet.Type($"{deploy} --share {name}");
+        Assert.DoesNotContain(" shares ", _fleet.Type(Preview(Text("v10", demands, settings))), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_preview_that_shares_already_goes_on_until_a_file_changes()
+    {
+        _fleet.Type(Preview(Text("v8", "Credential=key")));
+        _fleet.Type(Preview(Text("v9", "Credential=key")));
+        StartProduction();
+
+        _fleet.Type(Preview(Text("v9", "Credential=key"))).Says("Note: pr-web.service shares the secret key");
+        _fleet.Expect(1, $"{Preview(Text("v9", "Credential=key"))} --isolated").Says("add --share key");
+        _fleet.Expect(1, Preview(Text("v10", "Credential=key"))).Says("add --share key");
+        _fleet.Type("rollback --app pr");
+
+        _fleet.Programs().Says("pr-web=v8");
     }
 
     [Theory]
@@ -55,7 +68,7 @@ public sealed class GuestTests : IDisposable
         StartProduction();
         string deploy = Preview(Text("v9", demands, settings));
 
-        _fleet.Expect(1, deploy).Says($"{risk}: give the preview its own, or add --share {name}");
+        _fleet.Expect(1, deploy).Says($"{risk}\nGive it its own, or add --share {name} ");
         _fleet.Expect(1, $"{deploy} --share other").Says(risk);
         Assert.DoesNotContain("pr-web", _fleet.Running, StringComparison.Ordinal);
 
@@ -76,24 +89,92 @@ public sealed class GuestTests : IDisposable
     [Theory]
     [InlineData("--share key")]
     [InlineData("--isolated")]
-    public void The_options_need_a_preview(string option) =>
-        _fleet.Expect(1, $"{_fleet.Deploy("shop", ("web", Text("v1")))} {option}").Says("add --app and --expire");
+    public void The_options_need_an_application(string option) =>
+        _fleet.Expect(1, $"deploy {_fleet.Folder(("web", Text("v1")))} {option}").Says("need --app");
 
     [Theory]
     [InlineData(Site, "", "it has a route")]
     [InlineData("", "RuntimeDirectory=site\n", "it has a directory")]
     [InlineData("Memory=700M\nMachineID=m1", "", "no machine fits")]
-    public void A_preview_that_has_what_production_needs_ends(string demands, string settings, string cause)
+    public void A_preview_that_has_what_production_needs_stops(string demands, string settings, string cause)
     {
         _fleet.Type(Preview(Text("v9", demands, settings)));
         _fleet.Type($"{_fleet.Deploy("other", ("web", Text("v9")))} --expire 1h");
         string deploy = _fleet.Deploy("shop", ("web", Text("v1", demands, settings)));
 
-        _fleet.Type($"{deploy} --dry-run").Says($"the preview pr would end, because {cause}");
-        Assert.True(HasPreview);
-        _fleet.Type(deploy).Says($"The preview pr ends, because {cause}");
+        _fleet.Type($"{deploy} --dry-run").Says($"the preview pr would stop, because {cause}");
+        Assert.Equal("other-web=v9 pr-web=v9", _fleet.Programs());
+        _fleet.Type(deploy).Says($"The preview pr stops, because {cause}");
 
-        Assert.Equal("other-web=v9 shop-web=v1", _fleet.Programs());
+        Assert.Equal(("other-web=v9 shop-web=v1", true), (_fleet.Programs(), HasPreview));
+    }
+
+    [Fact]
+    public void A_stopped_preview_keeps_its_data_and_comes_back_with_its_next_deployment()
+    {
+        const string Data = "StateDirectory=pr\n";
+        _fleet.Type(Preview(Text("v9", $"{Site}\nSticky=strict", Data)));
+        var (before, home) = (_fleet.Registry.FindPreview("pr")!, _fleet.MachineOf("pr-web"));
+
+        _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", Site)))).Says("Its next deployment brings it back");
+
+        Assert.Matches("(?s)\npr\t+stopped.*Note: the preview pr has stopped, because it has a route", _fleet.Type("apps"));
+        _fleet.Type("data list").Says("state:pr");
+        Assert.Equal(before.Deadline, _fleet.Registry.FindPreview("pr")!.Deadline);
+
+        _fleet.Type(Preview(Text("v9", "Port=auto\nRoute=http://pr.test\nSticky=strict", Data)));
+
+        Assert.Equal((before.Id, home), (_fleet.Registry.FindPreview("pr")!.Id, _fleet.MachineOf("pr-web")));
+        Assert.DoesNotContain("stopped", _fleet.Type("apps"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_stopped_preview_ends_at_its_deadline_or_when_it_is_destroyed(bool isDestroyed)
+    {
+        _fleet.Type($"{_fleet.Deploy("pr", ("web", Text("v9", $"{Site}\nSticky=strict", "StateDirectory=pr\n")))} --expire 90s");
+        _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", Site))));
+        Assert.Equal((true, false), (HasPreview, _fleet.Registry.Data.IsEmpty));
+
+        _fleet.Type(isDestroyed ? "destroy --app pr" : "apps");
+        _fleet.Pass(isDestroyed ? 5 : 100);
+
+        Assert.Equal((true, true, "shop-web=v1"), (_fleet.Registry.Previews.IsEmpty, _fleet.Registry.Data.IsEmpty, _fleet.Programs()));
+    }
+
+    [Theory]
+    [InlineData("StateDirectory=notes\n", "state:notes", "state:pr-aside-", false)]
+    [InlineData("StateDirectory=notes\n", "state:notes", "state:pr-aside-", true)]
+    [InlineData("CacheDirectory=a/pages\n", "path:/var/cache/a/pages", "path:/var/cache/pr-aside-", false)]
+    [InlineData("CacheDirectory=a/pages\n", "path:/var/cache/a/pages", "path:/var/cache/pr-aside-", true)]
+    public void Data_whose_name_production_takes_is_set_aside(string settings, string place, string aside, bool hasStoppedBefore)
+    {
+        _fleet.Type(Preview(Text("v9", $"{Site}\nSticky=true", settings)));
+        if (hasStoppedBefore)
+        {
+            _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", Site))));
+        }
+
+        string deploy = _fleet.Deploy("blog", ("db", Text("db", "Sticky=strict", settings)));
+        string output = _fleet.Type(deploy);
+
+        output.Says($"{place} is set aside as {aside}");
+        Assert.DoesNotContain("WARNING", output, StringComparison.Ordinal);
+        Assert.Equal(place, Assert.Single(_fleet.Registry.FindPreview("pr")!.Aside!).Key);
+        Assert.All(_fleet.Registry.Data.Records, record => Assert.Single(record.Uses));
+        Assert.Equal(place == "state:notes", _fleet.Type("data list").Contains(aside, StringComparison.Ordinal));
+        Assert.DoesNotContain("preview", _fleet.Type(deploy), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_directory_that_a_preview_shares_on_purpose_stops_it_for_nobody()
+    {
+        _fleet.Type($"{Preview(Text("v9", "", "CacheDirectory=pages\n"))} --share /var/cache/pages");
+
+        _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", "", "CacheDirectory=pages\n"))));
+
+        Assert.Equal("pr-web=v9 shop-web=v1", _fleet.Programs());
     }
 
     [Theory]
@@ -107,18 +188,19 @@ public sealed class GuestTests : IDisposable
 
         _fleet.Type(isDestroyed ? "destroy --app pr" : _fleet.Deploy("shop", ("web", Text("v1", Site))));
 
-        Assert.Equal((OperationPhase.Halted, false), (_fleet.Registry.Deployments[2].Progress.Phase, HasPreview));
+        Assert.Equal((OperationPhase.Halted, !isDestroyed), (_fleet.Registry.Deployments[2].Progress.Phase, HasPreview));
+        Assert.False(_fleet.Registry.Jobs.ContainsKey("pr-web.service"));
         Assert.InRange(_fleet.Now - begun, TimeSpan.Zero, TimeSpan.FromSeconds(30));
     }
 
     [Fact]
-    public void A_deployment_that_fails_without_the_preview_too_ends_none()
+    public void A_deployment_that_fails_without_the_preview_too_stops_none()
     {
         _fleet.Type(Preview(Text("v9", Site)));
 
         _fleet.Expect(1, _fleet.Deploy("shop", ("web", Text("v1", $"{Site}\nCredential=missing"))));
 
-        Assert.True(HasPreview);
+        Assert.Equal("pr-web=v9", _fleet.Programs());
     }
 
     [Fact]
@@ -138,20 +220,20 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
-    public void A_preview_ends_no_other_preview()
+    public void A_preview_stops_no_other_preview()
     {
         _fleet.Type(Preview(Text("v9", Site)));
 
         _fleet.Expect(1, $"{_fleet.Deploy("other", ("web", Text("v9", Site)))} --expire 1h");
 
-        Assert.True(HasPreview);
+        Assert.Equal("pr-web=v9", _fleet.Programs());
     }
 
     [Fact]
     public void A_preview_that_cannot_restart_keeps_no_secret_from_production()
     {
         StartProduction();
-        _fleet.Hold(Preview(Text("v9", "Credential=key")));
+        _fleet.Hold($"{Preview(Text("v9", "Credential=key"))} --share key");
 
         _fleet.Proceeds($"secret set key {_fleet.Write("value", "two")}");
 
@@ -203,7 +285,7 @@ public sealed class GuestTests : IDisposable
     {
         StartProduction();
         (string, string) web = ("web", Text("v9", "Credential=key"));
-        _fleet.Type($"{_fleet.Deploy("pr", web, ("other", Text("v7")))} --expire 2h");
+        _fleet.Type($"{_fleet.Deploy("pr", web, ("other", Text("v7")))} --expire 2h --share key");
         _fleet.Hold($"{_fleet.Deploy("pr", web, ("other", Text("v8")))} --expire 2h");
         _fleet.Proceeds($"secret set key {_fleet.Write("value", "two")}");
 
@@ -228,7 +310,7 @@ public sealed class GuestTests : IDisposable
     public void A_preview_keeps_no_service_of_production_from_being_pruned()
     {
         StartProduction();
-        _fleet.Type(Preview(Text("v9", "Connect=shop-db:15432")));
+        _fleet.Type($"{Preview(Text("v9", "Connect=shop-db:15432"))} --share shop-db");
 
         _fleet.Type(_fleet.Deploy("shop", ("web", Text("v2"))));
 
@@ -239,7 +321,7 @@ public sealed class GuestTests : IDisposable
     public void A_preview_gets_a_new_secret_after_production_and_keeps_its_deadline()
     {
         StartProduction();
-        _fleet.Type(Preview(Text("v9", "Credential=key")));
+        _fleet.Type($"{Preview(Text("v9", "Credential=key"))} --share key");
         var deadline = _fleet.Registry.FindPreview("pr")!.Deadline;
 
         _fleet.SetSecret("key", "two").Says("The preview pr follows");
@@ -270,7 +352,7 @@ public sealed class GuestTests : IDisposable
         _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", "Memory=700M"))));
         _fleet.Type($"{_fleet.Deploy("pr", ("web@", Text("v9", "Memory=700M\nInstances=2")))} --expire 1h");
 
-        _fleet.Type($"drain {_fleet.MachineOf("shop-web").Id}").Says("The preview pr ends");
+        _fleet.Type($"drain {_fleet.MachineOf("shop-web").Id}").Says("The preview pr stops");
 
         Assert.Equal("shop-web=v1", _fleet.Programs());
     }
@@ -289,15 +371,15 @@ public sealed class GuestTests : IDisposable
     }
 
     [Fact]
-    public void Production_is_warned_of_a_route_that_the_running_deployment_of_a_preview_has_not_reached_yet()
+    public void A_preview_stops_also_for_a_path_that_its_running_deployment_has_not_reached_yet()
     {
         string web = Text("v9", "Port=auto\nRoute=http://shop.test/checkout", "[Unit]\nAfter=db.service\n");
         _fleet.Hold($"{_fleet.Deploy("pr", ("db", Text("db")), ("web", web))} --expire 2h");
         Assert.False(_fleet.Registry.Jobs.ContainsKey("pr-web.service"));
 
-        string output = _fleet.Proceeds(_fleet.Deploy("shop", ("web", Text("v1", Site))));
+        _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", Site)))).Says("The preview pr stops, because it has a directory, or a path");
 
-        output.Says("it takes the visitors of shop.test");
+        Assert.Equal("shop-web=v1", _fleet.Programs());
     }
 
     private string Preview(string text) => $"{_fleet.Deploy("pr", ("web", text))} --expire 2h";

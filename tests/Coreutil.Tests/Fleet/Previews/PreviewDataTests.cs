@@ -176,6 +176,58 @@ public sealed class PreviewDataTests : IDisposable
         Assert.Single(FileTools.ListAside(Data));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Data_that_is_set_aside_leaves_its_place_empty_and_goes_with_the_preview(bool isSweptFirst)
+    {
+        await LoadAsync("pr.service", Own, "first");
+        Directory.CreateDirectory($"{Data}/rows");
+        await WriteAsync("first", hasEnded: false, aside: "state:aside");
+        await Assert.ThrowsAsync<IOException>(() => LoadAsync("shop.service", Own, preview: null));
+        Unload();
+
+        await (isSweptFirst ? SweepAsync() : Task.CompletedTask);
+        Assert.Equal(isSweptFirst, Path.Exists($"{_root}/var/lib/aside/rows"));
+        await LoadAsync("shop.service", Own, preview: null);
+        Assert.Equal((false, true), (Path.Exists(Data), Path.Exists($"{_root}/var/lib/aside/rows")));
+
+        Directory.CreateDirectory(Data);
+        await EndAsync();
+
+        Assert.Equal((true, false), (Path.Exists(Data), Path.Exists($"{_root}/var/lib/aside")));
+    }
+
+    [Fact]
+    public async Task The_directory_of_a_dynamic_user_is_set_aside_without_its_link()
+    {
+        await LoadAsync("pr.service", Own, "first");
+        Directory.CreateDirectory($"{_root}/var/lib/private/apps");
+        Directory.Move(Data, $"{_root}/var/lib/private/apps/pr");
+        Directory.CreateSymbolicLink(Data, $"{_root}/var/lib/private/apps/pr");
+        await WriteAsync("first", hasEnded: false, aside: "state:aside");
+        Unload();
+
+        await SweepAsync();
+
+        string[] left = Directory.GetFileSystemEntries($"{_root}/var/lib", "*", SearchOption.AllDirectories);
+        Assert.Equal([$"{_root}/var/lib/private", $"{_root}/var/lib/private/aside"], left);
+    }
+
+    [Fact]
+    public async Task A_preview_that_names_the_new_place_finds_its_files_on_a_machine_that_was_away()
+    {
+        await LoadAsync("pr.service", Own, "first");
+        Directory.CreateDirectory($"{Data}/rows");
+        await WriteAsync("first", hasEnded: false, aside: "state:aside");
+        Unload();
+        _orders = _orders with { Previews = _orders.Previews.Add("pr.service", "first") };
+
+        await Machine.PrepareAsync(UnitPlaces.Of("pr.service", "[Service]\nStateDirectory=aside", []), CancellationToken.None);
+
+        Assert.True(Path.Exists($"{_root}/var/lib/aside/rows"));
+    }
+
     private async Task RestoreAsync()
     {
         var task = new DataTask("1", DataAction.Download, "pr.service", ["state:apps/pr"]) { Preview = "first" };
@@ -215,9 +267,13 @@ public sealed class PreviewDataTests : IDisposable
 
     private Task SweepAsync() => Machine.SweepAsync(CancellationToken.None);
 
-    private async Task WriteAsync(string id, bool hasEnded)
+    private async Task WriteAsync(string id, bool hasEnded, string? aside = null)
     {
-        var preview = new Preview(id, "pr", TimeSpan.FromHours(1), [], []) { Ended = hasEnded ? DateTimeOffset.UnixEpoch : null };
+        var preview = new Preview(id, "pr", TimeSpan.FromHours(1), [], [])
+        {
+            Ended = hasEnded ? DateTimeOffset.UnixEpoch : null,
+            Aside = aside is null ? null : new() { ["state:apps/pr"] = aside },
+        };
         await _keys.SetAsync(_layout.Preview(id), OperationJson.WritePreview(preview), new(), CancellationToken.None);
     }
 }

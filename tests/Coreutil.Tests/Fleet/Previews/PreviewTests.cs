@@ -145,7 +145,7 @@ public sealed class PreviewTests : IDisposable
     public void A_certificate_goes_with_the_preview_only_if_it_is_its_own()
     {
         _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.Certificate("old.test"), "{}", new(), cancel));
-        _fleet.Type(Deploy("--expire 1h", demands: "Route=http://own.test http://old.test http://shared.test/pr"));
+        _fleet.Type(Deploy("--expire 1h --share shared.test", demands: "Route=http://own.test http://old.test http://shared.test/pr"));
         _fleet.Type($"deploy --app shop {_fleet.Folder(("web", Text("web", "Port=auto\nRoute=http://shared.test")))}");
         _fleet.Type("destroy --app shop");
 

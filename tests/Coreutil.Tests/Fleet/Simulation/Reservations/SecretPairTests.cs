@@ -36,7 +36,7 @@ public sealed class SecretPairTests : IDisposable
     }
 
     [Fact]
-    public void A_pair_that_is_invalid_already_gets_only_warnings()
+    public void A_pair_that_is_invalid_already_gets_only_notes()
     {
         _fleet.SetSecret("s", "word");
         _fleet.Start(Text("v1", Site), "web");
