@@ -110,7 +110,7 @@ public sealed class JoinSteps(ClusterDirectory cluster, ClusterMember member, st
         var sent = time.GetUtcNow();
         var trial = await JoinClient.AskAsync(target, request with { IsTrial = true }, cancel);
         await CheckMembersAsync(trial, sent, cancel);
-        await CheckOfferAsync(new(trial.Roster.Own.IsWorker, trial.Etcd));
+        await CheckOfferAsync(new(trial.Roster.Own.IsWorker, trial.Etcd) { Grant = trial.Roster.Own.Grant });
         await FirstPorts.NoteObstacleAsync(trial.HasPrivatePorts ? PrivatePorts.On : null, report, cancel);
         return await JoinClient.AskAsync(target, request, cancel);
     }

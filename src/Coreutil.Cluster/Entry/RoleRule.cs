@@ -1,4 +1,5 @@
 using Coreutil.Cluster.Join;
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Settings;
 
 namespace Coreutil.Cluster.Entry;
@@ -22,6 +23,18 @@ internal static class RoleRule
         if (hasIngress && role.IsWorker)
         {
             throw new JoinException(IngressConfig.NotOnWorker);
+        }
+    }
+
+    /// <summary>The members ignore what a worker with a token says of itself, so its user must not believe that it counts.</summary>
+    /// <exception cref="JoinException">The token does not give this metadata.</exception>
+    public static void CheckMetadata(Offer role, string? metadata)
+    {
+        if (role.Grant is { } grant && FleetConfigReader.ParseMetadata(metadata ?? "").Except(grant.ReadMetadata()).Any())
+        {
+            throw new JoinException(
+                "the token fixes the metadata of this worker, because metadata attracts units: leave out --metadata here, "
+                + $"or join with a token that was created with --metadata {ShellWord.QuoteIfNeeded(metadata!)}");
         }
     }
 }

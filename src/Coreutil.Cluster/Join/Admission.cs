@@ -27,7 +27,9 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
     {
         string hash = WorkerToken.HashOf(secret);
         var tokens = (await store.Roster.ReadAsync(cancel)).TokensAt(time.GetUtcNow());
-        return tokens.Any(token => token.Hash == hash) ? new(IsWorker: true, place.Files.Etcd) { IsReusable = true } : null;
+        return Array.Find(tokens, token => token.Hash == hash) is { } found
+            ? new(IsWorker: true, place.Files.Etcd) { IsReusable = true, Grant = found.Grant }
+            : null;
     }
 
     /// <param name="caller">The address that the request has come from.</param>
@@ -51,7 +53,7 @@ internal sealed class Admission(ClusterPlace place, ClusterStore store, TimeProv
         }
 
         // The machine chooses only what describes it, and not its rights.
-        var host = new Host(asked.Host.Id, asked.Host.Address, asked.Host.Port, asked.Host.Key, offer.IsWorker);
+        var host = new Host(asked.Host.Id, asked.Host.Address, asked.Host.Port, asked.Host.Key, offer.IsWorker, Grant: offer.Grant);
         await CheckHostAsync(host, asked, roster, known, cancel);
         await AddressRule.CheckAsync(host, caller, roster, store.Roster, cancel);
         string[] exposed = AddressRule.CheckNetwork(host, roster, asked.Networks);

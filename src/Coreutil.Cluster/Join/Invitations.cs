@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Cluster.Join;
 
@@ -8,6 +9,9 @@ namespace Coreutil.Cluster.Join;
 public sealed record Offer(bool IsWorker = false, ExternalEtcd? Etcd = null)
 {
     public bool HasMember => !IsWorker && Etcd is null;
+
+    /// <summary>The limits of a worker with a token. Null for a machine that is trusted.</summary>
+    public WorkerGrant? Grant { get; init; }
 
     /// <summary>The offer is that of a token for any number of workers, so no invitation waits for them.</summary>
     internal bool IsReusable { get; init; }

@@ -144,7 +144,7 @@ public sealed class NodeMember(NodeRequest request)
 
     private async Task ContinueAsync(CancellationToken cancel)
     {
-        await CheckRoleAsync(new(Files.IsWorker));
+        await CheckRoleAsync(new(Files.IsWorker) { Grant = Files.Roster?.Own.Grant });
         if (Files.Roster is { } known && known.Own.ApiUrl != request.Member.ApiUrl.OriginalString)
         {
             await RefuseIfRunningAsync(cancel);
@@ -166,6 +166,7 @@ public sealed class NodeMember(NodeRequest request)
 
     private Task CheckRoleAsync(Offer role)
     {
+        RoleRule.CheckMetadata(role, request.Metadata);
         RoleRule.Check(role, request.EnablesV3, request.Ingress.IsEnabled, request.Ports);
         return role.Etcd is null
             ? Task.CompletedTask

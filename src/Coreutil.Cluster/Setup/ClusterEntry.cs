@@ -40,7 +40,7 @@ internal sealed class ClusterEntry(
 
     private async Task StayAsync(EntryWay way, Action<Offer> checkRole, CancellationToken cancel)
     {
-        checkRole(new(cluster.IsWorker, choices.Etcd.Over(cluster.Etcd)));
+        checkRole(new(cluster.IsWorker, choices.Etcd.Over(cluster.Etcd)) { Grant = cluster.Roster?.Own.Grant });
         await ExternalStore.CheckAsync(cluster, choices.Etcd, EtcdServer.HasRunIn(_store), _fleet.EtcdKeyPrefix, cancel);
         if (way == EntryWay.Begin)
         {

@@ -168,6 +168,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
     {
         Requirements.CheckUnits(needsEtcd: role.Etcd is null);
         ContainerAccess.Check(choices.Bridges, member.Address, hasExternalEtcd: role.Etcd is not null);
+        RoleRule.CheckMetadata(role, choices.Metadata);
         RoleRule.Check(role, choices.EnablesV3, WillHaveIngress(choices), choices.Ports);
     }
 

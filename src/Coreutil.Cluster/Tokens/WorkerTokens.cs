@@ -1,6 +1,8 @@
 using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Releases;
 
 namespace Coreutil.Cluster.Tokens;
 
@@ -19,7 +21,7 @@ public sealed class WorkerTokens(ClusterPlace place, ClusterStore store, TimePro
     /// <summary>Returns when this member serves the token.</summary>
     /// <param name="allowsRoot">The user knows that a worker of an external etcd can become root.</param>
     /// <exception cref="JoinException">No token was created.</exception>
-    public async Task<CreatedToken> CreateAsync(TimeSpan life, bool allowsRoot, CancellationToken cancel)
+    public async Task<CreatedToken> CreateAsync(TimeSpan life, WorkerGrant grant, bool allowsRoot, CancellationToken cancel)
     {
         if (place.Files.Etcd is not null && !allowsRoot)
         {
@@ -28,6 +30,8 @@ public sealed class WorkerTokens(ClusterPlace place, ClusterStore store, TimePro
                 + "add --allow-root, or invite each worker");
         }
 
+        await DemandUpgradedMembersAsync(cancel);
+
         // A node registers its key just after its start. The check names a member that never does.
         await UntilAsync(async () => (await store.Roster.ReadAsync(cancel)).Hosts.ContainsKey(store.Own.Id), cancel);
         await InvitationCheck.WarnAsync(place.Files, store, new(IsWorker: true), machines: 1, place.Applet, cancel);
@@ -35,7 +39,7 @@ public sealed class WorkerTokens(ClusterPlace place, ClusterStore store, TimePro
         Host[] members = [.. others.Prepend(store.Own).Take(MostMembers)];
         var token = new JoinToken(string.Concat(members.Select(member => member.Fingerprint)), JoinToken.MakeSecret());
         var expiry = DateTimeOffset.FromUnixTimeSeconds((time.GetUtcNow() + life).ToUnixTimeSeconds());
-        var stored = new WorkerToken(WorkerToken.HashOf(token.Secret), expiry, [.. members.Select(member => member.Id)]);
+        var stored = new WorkerToken(WorkerToken.HashOf(token.Secret), expiry, [.. members.Select(member => member.Id)], grant);
         await store.Roster.AddAsync(stored, life, cancel);
         if (!await IsServedAsync(cancel))
         {
@@ -53,6 +57,18 @@ public sealed class WorkerTokens(ClusterPlace place, ClusterStore store, TimePro
         var token = Array.Find((await store.Roster.ReadAsync(cancel)).TokensAt(time.GetUtcNow()), token => token.Id == id)
             ?? throw new JoinException($"no valid token has this ID: see 'coreutil {place.Applet} token list'");
         await store.Roster.RevokeAsync(token, cancel);
+    }
+
+    private async Task DemandUpgradedMembersAsync(CancellationToken cancel)
+    {
+        var members = (await store.Roster.ReadAsync(cancel)).Members.Select(member => member.Id).ToHashSet();
+        var machines = await store.Releases.ReadMachinesAsync(cancel);
+        if (machines.FirstOrDefault(one => members.Contains(one.Id) && PreviousRelease.IgnoresGrants(one.CoreutilVersion)) is { } old)
+        {
+            throw new JoinException(
+                $"{old.PublicIp} runs coreutil {old.CoreutilVersion}, which would give the token's workers any secret: "
+                + "upgrade all members first, or invite each worker");
+        }
     }
 
     private IPEndPoint JoinPortOf(Host host)

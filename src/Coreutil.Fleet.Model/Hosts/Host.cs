@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Net;
 using System.Text.Json.Serialization;
 using Coreutil.Core.Tls;
+using Coreutil.Fleet.Machines;
 
 namespace Coreutil.Fleet.Hosts;
 
@@ -15,9 +16,10 @@ namespace Coreutil.Fleet.Hosts;
 /// <param name="SecretKeyId">The ID of the cluster's key for secrets. A worker publishes it without having the key.</param>
 /// <param name="EtcdCredentials">Names what a worker has got for an external etcd, so that its removal can say what to change.</param>
 /// <param name="Name">The host name of a removed machine, because the registry forgets it.</param>
+/// <param name="Grant">The limits of a worker that a token has admitted. Null for a machine that is trusted.</param>
 public sealed record Host(
     string Id, string Address, int Port, string Key, bool IsWorker = false, HostState State = HostState.Present, string? MemberId = null,
-    string? SecretKeyId = null, string? EtcdCredentials = null, string? Name = null)
+    string? SecretKeyId = null, string? EtcdCredentials = null, string? Name = null, WorkerGrant? Grant = null)
 {
     [JsonIgnore]
     public bool IsRemoved => State == HostState.Removed;

@@ -23,6 +23,9 @@ public sealed record MachineState
     /// <summary>The roster has the machine as a member. The machine does not publish this, so a worker cannot claim it.</summary>
     public bool IsMember { get; init; }
 
+    /// <summary>The limits of a worker that a token has admitted, from the roster. Null for a machine that is trusted.</summary>
+    public WorkerGrant? Grant { get; init; }
+
     /// <summary>Empty if the machine does not report it. Several machines may have the same name.</summary>
     public string HostName { get; init; } = "";
 

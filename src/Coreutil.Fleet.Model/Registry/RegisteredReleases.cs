@@ -16,7 +16,7 @@ public sealed class RegisteredReleases(IKeysApi keys, RegistryKeys paths)
         return ReleaseRule.FindObstacle(version, others.Select(machine => new RunningRelease(machine.PublicIp, machine.CoreutilVersion)));
     }
 
-    private async Task<IEnumerable<MachineState>> ReadMachinesAsync(CancellationToken cancel)
+    public async Task<IEnumerable<MachineState>> ReadMachinesAsync(CancellationToken cancel)
     {
         var files = await keys.ListFilesAsync($"{paths.Root}/machines", cancel);
         return files.Select(ReadMachine).OfType<MachineState>();

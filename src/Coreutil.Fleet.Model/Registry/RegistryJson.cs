@@ -167,6 +167,10 @@ public static class RegistryJson
     /// <summary>True for an entry of the roster whose machine is not removed.</summary>
     public static bool IsAdmitted(string entry) => Read(entry, root => Text(root, "state")) is "Present" or "Leaving";
 
+    /// <summary>Returns the limits in an entry of the roster, or null.</summary>
+    public static WorkerGrant? ReadGrant(string entry) => Read(entry, root =>
+        root.TryGetProperty("grant", out var grant) ? new WorkerGrant(Text(grant, "metadata") ?? "", Text(grant, "apps") ?? "") : null);
+
     /// <summary>fleet 1.0 reads only <c>Raw</c>. For a unit with settings that it does not know, no machine fits that text.</summary>
     public static string WriteUnit(StoredUnit unit) => Write(json =>
     {

@@ -20,6 +20,7 @@ public readonly record struct MirroredKey(string Value, ulong CreatedIndex, long
 internal sealed class RegistryView
 {
     private static readonly Branch _rosterMembers = new("x-roster", "members");
+    private static readonly Branch _rosterWorkers = new("x-roster", "workers");
     private static readonly Branch _privatePorts = new("x-roster", "private-ports");
 
     private readonly Dictionary<Branch, Dictionary<string, MirroredKey>> _branches = [];
@@ -369,6 +370,9 @@ internal sealed class RegistryView
     private bool IsMember(string machineId) =>
         _branches.GetValueOrDefault(_rosterMembers)?.GetValueOrDefault(machineId).Value is { } entry && RegistryJson.IsAdmitted(entry);
 
+    private WorkerGrant? GrantOf(string machineId) =>
+        _branches.GetValueOrDefault(_rosterWorkers)?.GetValueOrDefault(machineId).Value is { } entry ? RegistryJson.ReadGrant(entry) : null;
+
     private bool HasPrivatePorts() =>
         _branches.GetValueOrDefault(_privatePorts)?.GetValueOrDefault("").Value is { } setting && RegistryJson.IsSwitchedOn(setting);
 
@@ -379,9 +383,9 @@ internal sealed class RegistryView
             _dirty.UnionWith(_snapshot.Machines.Keys.Select(id => new Branch("machines", id)));
         }
 
-        if (_dirty.Contains(_rosterMembers))
+        if (_dirty.Contains(_rosterMembers) || _dirty.Contains(_rosterWorkers))
         {
-            var changed = _snapshot.Machines.Values.Where(machine => machine.IsMember != IsMember(machine.Id));
+            var changed = _snapshot.Machines.Values.Where(one => one.IsMember != IsMember(one.Id) || one.Grant != GrantOf(one.Id));
             _dirty.UnionWith(changed.Select(machine => new Branch("machines", machine.Id)));
         }
     }
@@ -456,6 +460,12 @@ internal sealed class RegistryView
         if (!leaves.TryGetValue("object", out var stored) || RegistryJson.ReadMachine(id, stored.Value) is not { } machine)
         {
             return null;
+        }
+
+        // A token replaces what the worker says of itself. Only members can write the keys that override both.
+        if (GrantOf(id) is { } grant)
+        {
+            machine = machine with { Grant = grant, Metadata = grant.ReadMetadata() };
         }
 
         const string Metadata = "metadata/";

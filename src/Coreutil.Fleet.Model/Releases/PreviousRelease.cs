@@ -1,3 +1,5 @@
+using Coreutil.Core.Releases;
+
 namespace Coreutil.Fleet.Releases;
 
 /// <summary>
@@ -29,6 +31,9 @@ public static class PreviousRelease
 
     /// <summary>Without this in the answer of <c>x-availability</c>, its fleetctl refuses <c>--isolated</c>.</summary>
     public const bool IsolatesPreviews = true;
+
+    /// <summary>True if a member of this version would admit workers, and give them units, without the limits of their token.</summary>
+    public static bool IgnoresGrants(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
 
     /// <summary>Returns the version of a fleetd whose <c>x-availability</c> names none. Empty: it is older than the previous one.</summary>
     public static string VersionOfFleetd(bool? isolatesPreviews) => isolatesPreviews == true ? Version : "";

@@ -62,7 +62,7 @@ public static class Placement
             return "it is no member of the cluster, and the unit has MembersOnly=true";
         }
 
-        if ((FindReleaseObstacle(machine) ?? FindLack(job.Application, machine)) is { } lack)
+        if ((FindLackOfTrust(job, machine) ?? FindReleaseObstacle(machine) ?? FindLack(job.Application, machine)) is { } lack)
         {
             return lack;
         }
@@ -95,7 +95,26 @@ public static class Placement
 
     /// <summary>True if the file itself chooses other machines. Only for this reason may a deployment take a global unit off one.</summary>
     public static bool ChoosesOthers(Job job, MachineState machine) =>
-        job.Requirements.FirstUnmetMetadata(machine.Metadata) is not null || (job.Requirements.NeedsMember && !machine.IsMember);
+        job.Requirements.FirstUnmetMetadata(machine.Metadata) is not null || (job.Requirements.NeedsMember && !machine.IsMember)
+        || FindLackOfTrust(job, machine) is not null;
+
+    /// <summary>Returns why the machine's token keeps it from the secrets and uploads of the job, or null.</summary>
+    public static string? FindLackOfTrust(Job job, MachineState machine) => FindLackOfTrust(job.Application, job.App, machine);
+
+    /// <inheritdoc cref="FindLackOfTrust(Job, MachineState)"/>
+    public static string? FindLackOfTrust(ApplicationSettings needs, string? app, MachineState machine)
+    {
+        if (machine.Grant is not { } grant || grant.Names(app))
+        {
+            return null;
+        }
+
+        bool hasSecrets = !needs.Credentials.IsEmpty || needs.Logins.Any();
+        string option = $"--app {app ?? $"'{WorkerGrant.AllApps}'"}";
+        return hasSecrets || needs.Uploads.Any()
+            ? $"its token gives it no {(hasSecrets ? "secret" : "upload")} of this unit: it needs a token that was created with {option}"
+            : null;
+    }
 
     /// <summary>True if a pattern of either job matches the other. A unit never conflicts with its own stand-in.</summary>
     public static bool IsConflict(Job one, Job other) =>

@@ -124,7 +124,8 @@ internal sealed class DataRules(ClusterState state)
             return $"{source.Name} has MembersOnly=true, so no worker gets its backups";
         }
 
-        return null;
+        var owners = ((string?[])[request.Source, request.Unit]).Select(name => state.Jobs.GetValueOrDefault(name ?? "")).OfType<Job>();
+        return owners.Select(job => Placement.FindLackOfTrust(job, machine)).FirstOrDefault(lack => lack is not null);
     }
 
     public string? WhyNoTarget(DataRequest request, Job[] owners, string machineId)

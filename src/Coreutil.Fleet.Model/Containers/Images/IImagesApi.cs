@@ -2,7 +2,8 @@ namespace Coreutil.Fleet.Containers.Images;
 
 /// <param name="Text">The unit's file. It decides which machines fit.</param>
 /// <param name="Login">The value of <c>ImageLogin=</c>, which one fleetd gives to another because a worker cannot read it.</param>
-public sealed record ImageRequest(string Unit, string Text, byte[]? Login = null);
+/// <param name="App">The application of the unit. It decides which workers may get the login.</param>
+public sealed record ImageRequest(string Unit, string Text, byte[]? Login = null, string? App = null);
 
 /// <param name="Volumes">The directories that the image declares for its data, if it was pulled.</param>
 /// <param name="Digest">Null if no machine fits the unit, and for an uploaded image.</param>

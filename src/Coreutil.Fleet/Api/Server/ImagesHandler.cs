@@ -50,7 +50,7 @@ internal sealed class ImagesHandler(
     private async Task<ImageAnswer> ResolveAsync(ImageRequest request, XFleetRequirements unit, CancellationToken cancel)
     {
         var image = unit.Application.Image!;
-        var machines = FindMachines(request.Unit, unit);
+        var machines = FindMachines(request.Unit, request.App, unit);
         if (image.Architecture is { } built && machines is [var any, ..] && machines.All(machine => machine.Architecture != built))
         {
             string cause = $"the image {image.Name} is for {built}, and the machines have {any.Architecture}";
@@ -85,7 +85,7 @@ internal sealed class ImagesHandler(
     /// Returns the machines that could get the unit, and thereby its login. Members come first, because a
     /// worker could name any digest of the repository. Among equals, those that run the unit have most layers already.
     /// </summary>
-    private MachineState[] FindMachines(string name, XFleetRequirements unit)
+    private MachineState[] FindMachines(string name, string? app, XFleetRequirements unit)
     {
         var snapshot = read();
         var homes = snapshot.Jobs.Values.Where(job => job.Service == Instance.ServiceOf(name)).Select(job => job.TargetMachine).ToHashSet();
@@ -94,6 +94,7 @@ internal sealed class ImagesHandler(
             .. from machine in snapshot.Machines.Values
                where unit.IsMetBy(machine.Id) && unit.FirstUnmetMetadata(machine.Metadata) is null
                where machine.IsMember || !unit.NeedsMember
+               where Placement.FindLackOfTrust(unit.Application, app, machine) is null
                where Placement.FindLackOfEngine(unit.Application.Container, machine) is null
                orderby isMember(machine.Id) descending, homes.Contains(machine.Id) descending, machine.Id == machineId descending
                select machine,

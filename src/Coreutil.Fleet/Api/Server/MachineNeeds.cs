@@ -21,6 +21,7 @@ internal static class MachineNeeds
 
         // A sticky unit waits for the ID of a removed member, which a new worker can take.
         bool IsOnMachine(Job job) => job.TargetState != TargetState.Inactive && (machine.IsMember || !job.Requirements.NeedsMember)
+            && Placement.FindLackOfTrust(job, machine) is null
             && (job.IsGlobal ? Placement.FindMismatch(job, machine, []) is null : job.TargetMachine == machineId);
 
         ApplicationSettings Read(string unit, string hash) =>

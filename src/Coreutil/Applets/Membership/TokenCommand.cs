@@ -4,7 +4,9 @@ using Coreutil.Cluster.Tokens;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Core.Terminals;
+using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Applets.Membership;
@@ -23,11 +25,20 @@ internal sealed class TokenCommand(
     private readonly Option<bool> _allowsRoot =
         new("--allow-root") { Description = "with an external etcd: accept that the holder can become root on all machines" };
 
+    private readonly Option<string> _metadata =
+        new("--metadata") { Description = "the metadata of its workers, which they cannot change: k=v,k=v", DefaultValueFactory = _ => "" };
+
+    private readonly Option<string[]> _apps = new("--app")
+    {
+        Description = "an application whose secrets and uploads its workers may get. Repeat it, or use * in a name",
+        DefaultValueFactory = _ => [],
+    };
+
     private delegate Task<string> Work(ParseResult parsed, ClusterPlace place, ClusterStore store, CancellationToken cancel);
 
     public Command Create() => new("token", "manage reusable tokens, which admit only workers")
     {
-        With(CreateAsync, new("create", "print a command that lets any number of workers join") { _life, _allowsRoot }),
+        With(CreateAsync, new("create", "print a command that lets any number of workers join") { _life, _apps, _metadata, _allowsRoot }),
         With(ListAsync, new("list", "list the valid tokens")),
         With(RevokeAsync, new("revoke", "end a token; the workers that it has admitted stay") { _id }),
     };
@@ -53,16 +64,37 @@ internal sealed class TokenCommand(
             throw new WrongOptionException($"--ttl takes a time from 1m to {_longestLife.TotalHours}h, such as 720h for 30 days");
         }
 
+        var grant = ReadGrant(parsed);
         var tokens = new WorkerTokens(place, store, context.Time);
-        var (stored, token, addresses) = await tokens.CreateAsync(life, parsed.GetValue(_allowsRoot), cancel);
+        var (stored, token, addresses) = await tokens.CreateAsync(life, grant, parsed.GetValue(_allowsRoot), cancel);
         string command = $"{JoinToken.Variable}={token} {findProgram(parsed)} --join {addresses}";
         await context.Error.WriteLineAsync(
             $"The token {stored.Id} admits workers until {JsonOutput.Show(stored.Expires)}. Keep it secret. It is shown only now.");
+        await context.Error.WriteLineAsync(grant.Apps.Length == 0
+            ? "Its workers get no unit with a secret or an upload. For those, create a token with --app NAME."
+            : $"Its workers may get the secrets and uploads of {grant.Apps}.");
         return !_output.IsJson(parsed) ? $"{command}\n" : JsonOutput.OfObject(json =>
         {
             json.WriteString("id", stored.Id);
             JsonOutput.WriteJoin(json, command, stored.Expires);
         });
+    }
+
+    private WorkerGrant ReadGrant(ParseResult parsed)
+    {
+        string metadata = parsed.GetRequiredValue(_metadata);
+        if (metadata.Length > 0 && !metadata.Split(',').All(pair => pair.Split('=', 2) is [not "", not ""]))
+        {
+            throw new WrongOptionException("--metadata takes pairs with commas between them, such as role=web,zone=a");
+        }
+
+        string[] apps = [.. parsed.GetRequiredValue(_apps).SelectMany(list => list.Split(','))];
+        if (Array.Find(apps, app => AppName.WhyBad(app.Replace('*', 'a')) is not null) is { } bad)
+        {
+            throw new WrongOptionException($"--app takes the name of an application, in which * stands for any text, and not '{bad}'");
+        }
+
+        return new(metadata, string.Join(',', apps));
     }
 
     private async Task<string> ListAsync(ParseResult parsed, ClusterPlace place, ClusterStore store, CancellationToken cancel)
@@ -71,7 +103,7 @@ internal sealed class TokenCommand(
         var tokens = roster.TokensAt(context.Time.GetUtcNow());
         if (!_output.IsJson(parsed))
         {
-            string[][] rows = [["ID", "EXPIRES", "MEMBERS"], .. tokens.Select(RowOf)];
+            string[][] rows = [["ID", "EXPIRES", "MEMBERS", "APPS", "METADATA"], .. tokens.Select(RowOf)];
             return context.OutTerminal?.Table(rows, hasHeading: true) ?? ColumnWriter.Format(rows);
         }
 
@@ -82,10 +114,19 @@ internal sealed class TokenCommand(
             json.WriteStartArray("members");
             Array.ForEach(ServersOf(token), json.WriteStringValue);
             json.WriteEndArray();
+            json.WriteString("apps", AppsOf(token));
+            json.WriteString("metadata", MetadataOf(token));
         });
 
-        string[] RowOf(WorkerToken token) =>
-            [token.Id, JsonOutput.Show(token.Expires), string.Join(',', ServersOf(token).DefaultIfEmpty("-"))];
+        static string AppsOf(WorkerToken token) => token.Grant?.Apps ?? WorkerGrant.AllApps;
+
+        static string MetadataOf(WorkerToken token) => token.Grant?.Metadata ?? "*";
+
+        string[] RowOf(WorkerToken token)
+        {
+            string[] cells = [token.Id, JsonOutput.Show(token.Expires), string.Join(',', ServersOf(token)), AppsOf(token), MetadataOf(token)];
+            return Array.ConvertAll(cells, cell => cell.Length == 0 ? "-" : cell);
+        }
 
         string[] ServersOf(WorkerToken token) =>
             [.. roster.Members.Where(one => token.Members.Contains(one.Id)).Select(one => one.Address)];

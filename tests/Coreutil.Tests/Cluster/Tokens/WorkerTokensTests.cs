@@ -5,6 +5,7 @@ using Coreutil.Cluster.Tokens;
 using Coreutil.Core.Tasks;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Releases;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Cluster.Tokens;
@@ -18,7 +19,7 @@ public sealed class WorkerTokensTests : PreparedMember
     {
         await StartAsync();
 
-        var creation = new WorkerTokens(Place, Store, Time).CreateAsync(_hour, allowsRoot: false, Cancel);
+        var creation = new WorkerTokens(Place, Store, Time).CreateAsync(_hour, new("", ""), allowsRoot: false, Cancel);
 
         Assert.Matches("no token was created", await RefusalOfAsync(Time.PassUntilAsync(creation, TimeSpan.FromSeconds(10))));
         Assert.Empty((await ReadRosterAsync()).TokensAt(Time.GetUtcNow()));
@@ -107,10 +108,24 @@ public sealed class WorkerTokensTests : PreparedMember
             await Store.Roster.WriteAsync(MachineNamed(id).AsHost(id, MachineKey.Make()), Cancel);
         }
 
-        var created = await new WorkerTokens(Place, Store, Time).CreateAsync(_hour, allowsRoot: true, Cancel).Soon();
+        var created = await new WorkerTokens(Place, Store, Time).CreateAsync(_hour, new("", ""), allowsRoot: true, Cancel).Soon();
 
         Assert.Equal(["a", "0", "b"], created.Stored.Members);
         Assert.Equal(Time.GetUtcNow() + _hour, created.Stored.Expires);
+    }
+
+    [Fact]
+    public async Task No_token_is_created_while_a_member_would_ignore_its_limits()
+    {
+        await StartAsync();
+        await Store.Roster.WriteAsync(MachineNamed("b").AsHost("b", MachineKey.Make()), Cancel);
+        string machine = $$"""{"PublicIP":"10.0.0.2","x-instance":"1","x-version":"{{PreviousRelease.Version}}"}""";
+        await Store.Keys.SetAsync(Store.Paths.MachineObject("b"), machine, new(), Cancel);
+
+        var creation = new WorkerTokens(Place, Store, Time).CreateAsync(_hour, new("", ""), allowsRoot: false, Cancel).Soon();
+
+        var refusal = await Assert.ThrowsAsync<JoinException>(() => creation);
+        Assert.Contains("upgrade all members first", refusal.Message, StringComparison.Ordinal);
     }
 
     private Task UntilPortIsAsync(PortState state) =>

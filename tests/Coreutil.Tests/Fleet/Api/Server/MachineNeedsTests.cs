@@ -24,6 +24,19 @@ public sealed class MachineNeedsTests
         Assert.Equal(machines, FindReceivers());
     }
 
+    [Theory]
+    [InlineData("", "", "")]
+    [InlineData("", "shop", "m1")]
+    [InlineData("Global=true", "blog", "m2 m3")]
+    [InlineData("Global=true", "shop", "m1 m2 m3")]
+    public void A_worker_with_a_token_gets_only_the_secrets_of_its_applications(string demands, string apps, string machines)
+    {
+        _cluster.ChangeMachines("m1", machine => machine with { Grant = new("", apps) });
+        _cluster.Run("web", WithSecret(demands), on: "m1", app: "shop");
+
+        Assert.Equal(machines, FindReceivers());
+    }
+
     [Fact]
     public void An_unloaded_unit_and_an_unregistered_machine_need_nothing()
     {
