@@ -210,8 +210,13 @@ internal sealed class FleetMember
             _engineCare = new(Images, LocalId, _time, _log) { ListLeftBehind = Workloads.ListLeftBehindAsync };
         }
 
+        Masks = new(credentials, name => Units.Current.GetValueOrDefault(name)?.Application, config.DepartureTtl, _time)
+        {
+            Stored = ground.Members is null ? secrets : null,
+        };
         var supplies = new UnitSupplies(credentials, cache, Registry, _id, _time, _log)
         {
+            Masks = Masks,
             Fetch = ground.Fetch,
             Ports = Proxies?.Ports,
             Images = Images,
@@ -307,6 +312,8 @@ internal sealed class FleetMember
     public Workloads Workloads { get; }
 
     internal PortConnector Ports { get; }
+
+    internal JournalMasks Masks { get; }
 
     public AgentLoop Agent { get; }
 

@@ -333,7 +333,8 @@ public sealed class FleetServer : IAsyncDisposable
             LocalSurvey = new LocalSurvey(_id, _manager, _member.Units, _links.Etcd, _links.Keys, _links.Paths),
             Reads = new ReadHandlers(registry, _config.TokenLimit),
             Units = new UnitsHandler(registry, _config.TokenLimit, _log),
-            Local = new LocalUnitHandler(registry, _manager, _member.Units, _containers, forwarder, _id, _member.Agent.RestartAsync),
+            Local = new LocalUnitHandler(
+                registry, _manager, _member.Units, _member.Masks, _containers, forwarder, _id, _member.Agent.RestartAsync),
             Placement = new PlacementHandler(registry, _member.Agent.LastFailureOf, _id),
             Exec = new ExecHandler(registry, commands, _member.Ports, forwarder, _id, _time),
             Usage = new UsageHandler(registry, meter, forwarder, _id, _time)

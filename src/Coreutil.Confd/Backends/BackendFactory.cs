@@ -7,6 +7,7 @@ using Coreutil.Confd.Backends.Vault;
 using Coreutil.Confd.Logging;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Net;
+using Coreutil.Core.Secrets;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Detection;

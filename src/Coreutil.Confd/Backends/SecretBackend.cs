@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Core.Go;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends;
 

@@ -31,6 +31,19 @@ public sealed class CredentialFiles(string directory, ISecretSource source)
 
     public string PathOf(SecretVersion version) => Path.Combine(directory, $"{version.Name}.{version.Id}");
 
+    /// <summary>Returns null if no unit of this machine needs the value at present.</summary>
+    public byte[]? TryRead(SecretVersion version)
+    {
+        try
+        {
+            return File.ReadAllBytes(PathOf(version));
+        }
+        catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Returns the file with the unit's variables, or null if it has none. Other values give another path.</summary>
     public string? EnvironmentOf(ApplicationSettings needs)
     {

@@ -38,6 +38,9 @@ public sealed partial class UnitSupplies(
     /// <summary>Null in a simulation.</summary>
     public MachineImages? Images { get; init; }
 
+    /// <summary>Learns each secret before its unit gets it.</summary>
+    public JournalMasks? Masks { get; init; }
+
     public Func<ContainerHost> ReadHost { get; init; } = () => new("", Address: null, HasSystemd: false);
 
     /// <summary>Returns true if this file of the unit has all that it needs. Otherwise the work begins or continues.</summary>
@@ -235,6 +238,7 @@ public sealed partial class UnitSupplies(
         }
 
         await credentials.ProvideAsync(needs, cancel);
+        Masks?.Remember(name, needs);
         foreach (var connection in needs.Connections)
         {
             await (Ports?.OpenAsync(connection, cancel) ?? Task.CompletedTask);

@@ -20,6 +20,9 @@ internal sealed class JobJournal
     /// <summary>The number of lines of output so far.</summary>
     public long Lines { get; private set; }
 
+    /// <summary>The output differs from what the command wrote, because it had a secret.</summary>
+    public bool IsMasked { get; private set; }
+
     public IEnumerable<string> OfManager => _ofManager.Select(entry => entry.Text);
 
     private bool HasStart => OfManager
@@ -52,6 +55,7 @@ internal sealed class JobJournal
 
         _hasGap |= _toSkip > 0;
         _hasReplacements |= entry.Text.Contains('\uFFFD', StringComparison.Ordinal);
+        IsMasked |= entry.IsMasked;
         _linesAtTime = entry.Time == Time ? _linesAtTime + 1 : 1;
         _toSkip = 0;
         Time = entry.Time;

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using Coreutil.Core.CommandLine;
+using Coreutil.Core.Secrets;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleetctl.Following;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 
@@ -59,6 +61,11 @@ internal sealed class JobOutput(IFleetApi api, AppletContext context, string uni
         foreach (string line in hasRun ? [] : _journal.OfManager)
         {
             await context.Error.WriteLineAsync(PlainText.Of(line));
+        }
+
+        if (_journal.IsMasked)
+        {
+            context.Error.Note($"{SecretMask.Hidden} stands for a secret in the output of {unit}. For exact data, let it write to a file.");
         }
 
         if (_journal.FindLoss() is { } loss)

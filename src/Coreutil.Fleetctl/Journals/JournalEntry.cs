@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
+using Coreutil.Fleet.Api;
 using Coreutil.Supervisor.Journal;
 
 namespace Coreutil.Fleetctl.Journals;
@@ -12,6 +12,9 @@ internal sealed record JournalEntry(DateTimeOffset Time, bool IsOfManager, strin
 {
     /// <summary>The entry stands for lines that the journal has dropped.</summary>
     public bool IsLoss { get; private init; }
+
+    /// <summary>fleetd has hidden a secret in the text.</summary>
+    public bool IsMasked { get; private init; }
 
     /// <summary>Returns null for a remark of journalctl, and for an event that Podman keeps in the journal.</summary>
     /// <exception cref="IOException">The line is incomplete.</exception>
@@ -47,22 +50,10 @@ internal sealed record JournalEntry(DateTimeOffset Time, bool IsOfManager, strin
         return new(DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(microseconds), isOfManager, Field(entry, "MESSAGE") ?? "", ending)
         {
             IsLoss = Field(entry, "MESSAGE_ID") == JournalLine.LossId,
+            IsMasked = Field(entry, MaskedEntry.Mark) is not null,
         };
     }
 
-    private static string? Field(JsonElement entry, string name) => entry.TryGetProperty(name, out var value) ? TextOf(value) : null;
-
-    /// <summary>journalctl writes a text with control characters as a list of bytes, and a repeated field as a list of values.</summary>
-    private static string TextOf(JsonElement value)
-    {
-        if (value.ValueKind != JsonValueKind.Array)
-        {
-            return value.ToString();
-        }
-
-        JsonElement[] items = [.. value.EnumerateArray()];
-        return items is [{ ValueKind: JsonValueKind.Number }, ..]
-            ? Encoding.UTF8.GetString([.. items.Select(item => item.GetByte())])
-            : string.Join('\n', items.Select(TextOf));
-    }
+    private static string? Field(JsonElement entry, string name) =>
+        entry.TryGetProperty(name, out var value) ? MaskedEntry.TextOf(value) : null;
 }

@@ -1,7 +1,7 @@
 using Amazon.Runtime;
 using Amazon.SecurityToken;
 using Amazon.SecurityToken.Model;
-using Coreutil.Confd.Backends.Remote;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Ssm;
 

@@ -1,7 +1,7 @@
 using Amazon.Runtime;
-using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Ssm;
 

@@ -1,5 +1,5 @@
 using Amazon.Runtime;
-using Coreutil.Confd.Backends.Remote;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Ssm;
 

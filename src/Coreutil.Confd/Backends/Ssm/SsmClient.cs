@@ -2,6 +2,7 @@ using Amazon.Runtime;
 using Amazon.SimpleSystemsManagement;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Ssm;
 

@@ -3,6 +3,7 @@ using Amazon.SimpleSystemsManagement;
 using Amazon.SimpleSystemsManagement.Model;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Ssm;
 

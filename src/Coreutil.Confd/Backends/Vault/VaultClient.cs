@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Vault;
 

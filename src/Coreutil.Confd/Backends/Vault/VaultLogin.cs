@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Files;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Vault;
 

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Settings;
 using Coreutil.Core.Go;
+using Coreutil.Core.Secrets;
 
 namespace Coreutil.Confd.Backends.Vault;
 

@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Text.Json;
 using Coreutil.Fleet.Agent;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
 using Microsoft.AspNetCore.Http;
 
@@ -16,8 +18,8 @@ namespace Coreutil.Fleet.Api.Server;
 /// </summary>
 /// <param name="restart">Restarts a unit of this machine. Returns false if the unit has not been started again.</param>
 internal sealed class LocalUnitHandler(
-    IRegistry registry, IUnitManager manager, LocalUnits units, MachineContainers containers, MachineForwarder forwarder, string machineId,
-    Func<string, CancellationToken, Task<bool>> restart)
+    IRegistry registry, IUnitManager manager, LocalUnits units, JournalMasks masks, MachineContainers containers,
+    MachineForwarder forwarder, string machineId, Func<string, CancellationToken, Task<bool>> restart)
 {
     private const int DefaultLines = 10;
 
@@ -65,7 +67,8 @@ internal sealed class LocalUnitHandler(
     }
 
     /// <summary>For a unit that the caller has found on this machine. It needs no registry.</summary>
-    public Task AnswerOwnJournalAsync(HttpContext http, string name) => _requests.AdmitAsync(http, () => WriteJournalAsync(http, name));
+    public Task AnswerOwnJournalAsync(HttpContext http, string name) =>
+        _requests.AdmitAsync(http, () => WriteJournalAsync(http, name, RegistrySnapshot.Empty));
 
     /// <summary>Serves <c>/x-local</c>.</summary>
     public Task AnswerViewAsync(HttpContext http, LocalSurvey survey) => http.Request.Method == "GET"
@@ -106,22 +109,47 @@ internal sealed class LocalUnitHandler(
             Caller.Of(http).Record(MachineForwarder.IsForwarded(http) ? "restart, passed on" : "restart", name, where);
         }
 
-        bool hidesCommands =
-            what == "status" && FleetApiServer.IsReadOnly(http) && ProcessList.MayShowSecrets(registry.Snapshot, name, where);
+        if (what == "journal" && !MayReadJournal(http, where))
+        {
+            const string Reason = "a worker reads only the journals of its own units: run the command on a member";
+            await ApiReply.RefuseAsync(http, StatusCodes.Status403Forbidden, Reason);
+            return;
+        }
+
+        var edit = what == "status" ? ChooseEditOfStatus(http, name, where) : null;
         if (where != machineId)
         {
             // The other machine sees the rights of this one, and not those of the caller.
-            var machine = registry.Snapshot.Machines.GetValueOrDefault(where);
-            await forwarder.ForwardAsync(http, machine, where, edit: hidesCommands ? ProcessList.HideCommandLines : null);
+            await forwarder.ForwardAsync(http, registry.Snapshot.Machines.GetValueOrDefault(where), where, edit: edit);
             return;
         }
 
         await (what switch
         {
-            "status" => WriteStatusAsync(http, name, hidesCommands),
-            "journal" => WriteJournalAsync(http, name),
+            "status" => WriteStatusAsync(http, name, edit),
+            "journal" => WriteJournalAsync(http, name, registry.Snapshot),
             _ => RestartAsync(http, name),
         });
+    }
+
+    /// <summary>With an external etcd the users of a worker may deploy, and so need the output of all units.</summary>
+    private static bool MayReadJournal(HttpContext http, string where) =>
+        http.Features.Get<Host>() is not { IsWorker: true, EtcdCredentials: null } worker || worker.Id == where;
+
+    /// <summary>Returns what removes the parts of a status that the caller may not see, or null if it may see all.</summary>
+    private Func<string, string>? ChooseEditOfStatus(HttpContext http, string name, string where)
+    {
+        bool hidesCommands = FleetApiServer.IsReadOnly(http) && ProcessList.MayShowSecrets(registry.Snapshot, name, where);
+        bool hidesJournal = !MayReadJournal(http, where);
+        return hidesCommands || hidesJournal ? Edit : null;
+
+        string Edit(string status)
+        {
+            // An empty line separates the journal from the rest.
+            int end = status.IndexOf("\n\n", StringComparison.Ordinal);
+            string shown = hidesJournal && end >= 0 ? status[..(end + 1)] : status;
+            return hidesCommands ? ProcessList.HideCommandLines(shown) : shown;
+        }
     }
 
     /// <summary>
@@ -168,18 +196,19 @@ internal sealed class LocalUnitHandler(
         return await registry.FindDepartureAsync(name, cancel);
     }
 
-    private async Task WriteStatusAsync(HttpContext http, string name, bool hidesCommands)
+    private async Task WriteStatusAsync(HttpContext http, string name, Func<string, string>? edit)
     {
+        var mask = await masks.FindAsync(name, registry.Snapshot, http.RequestAborted);
         var status = await manager.ReadStatusAsync(name, http.RequestAborted);
         string text = units.Current.GetValueOrDefault(name)?.Container is { } container
             ? ContainerLine.Insert(status.Text, await containers.DescribeAsync(container, http.RequestAborted))
             : status.Text;
         http.Response.ContentType = "text/plain; charset=utf-8";
         http.Response.Headers["X-Exit-Code"] = status.ExitCode.ToString(CultureInfo.InvariantCulture);
-        await http.Response.WriteAsync(hidesCommands ? ProcessList.HideCommandLines(text) : text, http.RequestAborted);
+        await http.Response.WriteAsync(mask.Hide(edit is null ? text : edit(text)), http.RequestAborted);
     }
 
-    private async Task WriteJournalAsync(HttpContext http, string name)
+    private async Task WriteJournalAsync(HttpContext http, string name, RegistrySnapshot snapshot)
     {
         int lines = int.TryParse(http.Request.Query["lines"], NumberStyles.None, CultureInfo.InvariantCulture, out int count) ? count : DefaultLines;
         var query = new JournalQuery(lines, IsFollowing: http.Request.Query["follow"] == "true")
@@ -199,13 +228,15 @@ internal sealed class LocalUnitHandler(
             query = bound == "since" ? query with { Since = time } : query with { Until = time };
         }
 
+        var mask = await masks.FindAsync(name, snapshot, http.RequestAborted);
         http.Response.ContentType = "text/plain; charset=utf-8";
         await http.Response.StartAsync(http.RequestAborted);
         try
         {
             await foreach (string line in manager.ReadJournalAsync(name, query, http.RequestAborted))
             {
-                await http.Response.WriteAsync(line + "\n", http.RequestAborted);
+                string masked = query.IsJson ? MaskedEntry.Of(line, mask) : mask.Hide(line);
+                await http.Response.WriteAsync(masked + "\n", http.RequestAborted);
                 await http.Response.Body.FlushAsync(http.RequestAborted);
             }
         }

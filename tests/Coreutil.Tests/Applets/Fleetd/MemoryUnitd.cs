@@ -1,5 +1,7 @@
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Supervisor.Requests;
 using Coreutil.Supervisor.Supervision;
@@ -26,6 +28,9 @@ internal sealed class MemoryUnitd : IAsyncDisposable
         _listener.Listen(64);
         _accepting = AcceptAsync();
     }
+
+    /// <summary>The line that each unit has printed, or null.</summary>
+    public string? Printed { get; set; }
 
     public MemoryUnitManager Manager { get; } = new(TimeProvider.System);
 
@@ -64,9 +69,15 @@ internal sealed class MemoryUnitd : IAsyncDisposable
         using var reader = new StreamReader(stream);
         if (await reader.ReadLineAsync(_stop.Token) is { } line)
         {
-            var reply = await AskAsync(JsonSerializer.Deserialize(line, UnitdJson.Default.UnitdRequest)!);
+            var request = JsonSerializer.Deserialize(line, UnitdJson.Default.UnitdRequest)!;
+            var reply = await AskAsync(request);
             await stream.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(reply, UnitdJson.Default.UnitdReply), _stop.Token);
             await stream.WriteAsync("\n"u8.ToArray(), _stop.Token);
+            if (request.Verb == "journal" && Printed is not null)
+            {
+                string entry = request.IsJson ? new JsonObject { ["MESSAGE"] = Printed }.ToJsonString() : Printed;
+                await stream.WriteAsync(Encoding.UTF8.GetBytes($"{entry}\n"), _stop.Token);
+            }
         }
     }
 
@@ -95,7 +106,7 @@ internal sealed class MemoryUnitd : IAsyncDisposable
                     Units = [.. (await Manager.ReadStatesAsync(request.Names, _stop.Token)).Select(unit => RowOf(unit.Key, unit.Value))],
                 };
             case "status":
-                return new() { Text = $"     CGroup: /{name}\n             └─7 {CommandLine}\n" };
+                return new() { Text = $"     CGroup: /{name}\n             └─7 {CommandLine}\n{(Printed is null ? "" : $"\n{Printed}\n")}" };
             case "wait":
                 await Manager.WaitForChangeAsync(TimeSpan.FromMinutes(1), _stop.Token);
                 break;

@@ -55,6 +55,34 @@ public sealed class WorkerTests : IAsyncDisposable
         Task<EtcdReply> GetAsync(string path) => asWorker.SendAsync(new(HttpMethod.Get, $"/fleet/v1/{path}"), Cancel);
     }
 
+    [Fact]
+    public async Task A_worker_reads_only_the_journals_of_its_own_units()
+    {
+        var member = await _nodes.StartAsync(_nodes.Request("a"));
+        var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
+        using var api = ApiOf(member);
+        using var onWorker = ApiOf(worker);
+        await api.Secrets.StoreSecretAsync("pw", new("hunter2"u8.ToArray()), Cancel);
+        await StartOnAsync(api, "own.service", worker, "pw");
+        await StartOnAsync(api, "other.service", member, "pw");
+        _nodes[member].Unitd.Printed = _nodes[worker].Unitd.Printed = "said hunter2";
+        await UntilAsync(async () => (await onWorker.FindUnitAsync("other.service", Cancel))?.MachineId is not null);
+
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => ReadAsync(onWorker, "other.service", member));
+
+        Assert.Contains("a worker reads only the journals of its own units", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(["said ***"], await ReadAsync(onWorker, "own.service", worker));
+        Assert.Equal(["said ***"], await ReadAsync(api, "own.service", worker));
+        Assert.EndsWith("\n\nsaid ***\n", await ReadStatusAsync(api), StringComparison.Ordinal);
+        Assert.EndsWith("(hidden)\n", await ReadStatusAsync(onWorker), StringComparison.Ordinal);
+
+        async Task<string?> ReadStatusAsync(FleetApiClient client) =>
+            (await client.ReadStatusAsync("other.service", IdOf(member), Cancel))?.Text;
+
+        static async Task<List<string>> ReadAsync(FleetApiClient client, string unit, NodeRequest node) =>
+            await (await client.OpenJournalAsync(unit, IdOf(node), new(Lines: 1), Cancel))!.ToListAsync(Cancel);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -43,7 +43,7 @@ public sealed partial class CallerTableTests
         {
             var caller = site.Callers["fleet"].Single(caller => caller.Name == name);
             await UntilAsync(async () => (await StatusAsync(caller, "plain")).Contains(MemoryUnitd.CommandLine, StringComparison.Ordinal));
-            string shown = name is "root" or "member" ? MemoryUnitd.CommandLine : "(hidden)";
+            string shown = name is "root" or "member" ? "/a --password ***" : "(hidden)";
             Assert.EndsWith($"7 {shown}\n", await StatusAsync(caller, "secret"), StringComparison.Ordinal);
         }
 

@@ -3,6 +3,7 @@ using Coreutil.Confd.Backends;
 using Coreutil.Confd.Backends.Remote;
 using Coreutil.Confd.Backends.Vault;
 using Coreutil.Confd.Settings;
+using Coreutil.Core.Secrets;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Shared;
 using Microsoft.AspNetCore.Http;

@@ -14,6 +14,7 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
+using Coreutil.Fleet.Supplies;
 using Coreutil.Tests.Etcd.Client;
 using Coreutil.Tests.Shared.Fleet;
 using Coreutil.Units.Files;
@@ -609,6 +610,9 @@ public sealed partial class FleetApiTests : IAsyncLifetime
 
     private ClusterFiles NoFiles() => new(own: null, _ => Task.FromResult<IFileHolder[]>([]), _machine.Time, CancellationToken.None);
 
+    private JournalMasks NoMasks() =>
+        new(new("/none", new StoredSecrets(null, _machine.Registry)), _ => null, TimeSpan.Zero, _machine.Time);
+
     private FleetApi NewApi(
         string machineId, MemoryUnitManager manager, int tokenLimit = 2, Func<string, string?>? findFailure = null,
         Func<string, CancellationToken, Task<bool>>? restart = null) => new(
@@ -618,7 +622,8 @@ public sealed partial class FleetApiTests : IAsyncLifetime
             Reads = new(_machine.Registry, tokenLimit),
             Units = new(_machine.Registry, tokenLimit: 2, _machine.Log),
             Local = new(
-                _machine.Registry, manager, _machine.Units, _machine.Containers, _forwarder, machineId, restart ?? _agent.RestartAsync),
+                _machine.Registry, manager, _machine.Units, NoMasks(), _machine.Containers, _forwarder, machineId,
+                restart ?? _agent.RestartAsync),
             Placement = new(_machine.Registry, findFailure ?? (_ => _failure), machineId),
             Exec = new(
                 _machine.Registry, new(Workloads, manager, _machine.Containers, _machine.Time), new(_ => _endpoint, _machine.Time),
