@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleetctl.Commands;
+using Coreutil.Fleetctl.Dashboard;
 using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Import;
 using Coreutil.Fleetctl.Inspection;
@@ -14,7 +15,7 @@ namespace Coreutil.Fleetctl;
 public static class FleetctlApplet
 {
     private const string Outline = """
-        Begin: setup import deploy apps status logs
+        Begin: setup import deploy apps status logs dashboard
         Change an application: secret rollback history scale restart run destroy
         Find a fault: why exec top forward alerts journal cat
         Data and jobs: data list-timers mark-done
@@ -70,6 +71,7 @@ public static class FleetctlApplet
             LogsCommand.Create(session),
             ExecCommand.Create(session),
             ForwardCommand.Create(session),
+            DashboardCommand.Create(session),
             TopCommand.Create(session),
             ScaleCommand.Create(session),
             DeployCommand.Create(session),

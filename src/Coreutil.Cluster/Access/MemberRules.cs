@@ -59,6 +59,7 @@ public sealed class MemberRules : IPeerRules
     /// <summary>Returns the configuration of a member that follows the roster.</summary>
     public static EtcdConfig Apply(EtcdConfig config, RosterFile file, TimeProvider time)
     {
+        config = config.WithCheckedHosts();
         var rules = new MemberRules(file, time);
         return config with
         {

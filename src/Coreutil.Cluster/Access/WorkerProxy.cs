@@ -56,6 +56,7 @@ public sealed partial class WorkerProxy : IAsyncDisposable
     public static async Task<WorkerProxy> StartAsync(
         EtcdConfig config, RosterFile file, ILogger log, TimeProvider time, CancellationToken cancel)
     {
+        config = config.WithCheckedHosts();
         var worker = new WorkerProxy(config, file, log);
         config = config with { PeerTls = config.PeerTls with { Servers = worker._servers } };
         worker._proxy = await EtcdProxy.StartWithEndpointsAsync(config, worker.Endpoints, log, time, cancel);

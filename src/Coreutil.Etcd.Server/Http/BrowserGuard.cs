@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Net;
 using Coreutil.Core.Net;
 using Coreutil.Etcd.Server.Settings;
 using Microsoft.AspNetCore.Http;
@@ -20,7 +19,6 @@ internal sealed class BrowserGuard
     {
         _config = config;
         _hosts = config.HostWhitelist.Concat(config.ListenClientUrls.Concat(config.AdvertiseClientUrls).Select(url => url.Host))
-            .Concat(NamesOfLoopback()).Append("localhost").Append(Dns.GetHostName())
             .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
     }
 
@@ -28,7 +26,7 @@ internal sealed class BrowserGuard
     public string? Refuse(HttpContext context, bool isWrite)
     {
         var request = context.Request;
-        if (IsBrowser(request) && IsLoopback(context.Connection.LocalIpAddress) && !IsKnown(request.Host.Host.TrimEnd('.')))
+        if (ChecksHostOf(request) && LoopbackHost.IsLoopback(context.Connection.LocalIpAddress) && !IsKnown(request.Host.Host))
         {
             return $"the host name {request.Host.Host} does not belong to this machine: use an IP address or localhost, or start etcd with --host-whitelist {request.Host.Host}";
         }
@@ -59,14 +57,14 @@ internal sealed class BrowserGuard
         headers.AccessControlAllowHeaders = "accept, content-type, authorization";
     }
 
-    /// <summary>Only browsers need the check of the host name, because a web page can make them send requests.</summary>
-    private static bool IsBrowser(HttpRequest request) =>
-        request.Headers.UserAgent.ToString().Contains("Mozilla/", StringComparison.Ordinal) || request.Headers.Origin.Count > 0;
+    /// <summary>
+    /// A page reads its own host without an Origin, so only a check of each caller stops that. It holds once the member has a list of
+    /// names, as in upstream etcd 3. Without one, a proxy on this machine may pass on any name.
+    /// </summary>
+    private bool ChecksHostOf(HttpRequest request) =>
+        request.Headers.Origin.Count > 0 || (!_config.HostWhitelist.IsEmpty && !request.IsHttps);
 
-    private static bool IsLoopback(IPAddress? address) => address is not null && IPAddress.IsLoopback(address.Unmap());
-
-    private bool IsKnown(string host) =>
-        host.Length == 0 || _hosts.Contains(host) || _hosts.Contains(Any) || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase) || IPAddress.TryParse(host, out _);
+    private bool IsKnown(string host) => _hosts.Contains(host.TrimEnd('.')) || _hosts.Contains(Any) || !LoopbackHost.IsForeign(host);
 
     /// <summary>Only browsers send these headers. An image or a script of a page has no Origin.</summary>
     private bool IsFromForeignPage(HttpRequest request)
@@ -75,15 +73,5 @@ internal sealed class BrowserGuard
         return origin.Length == 0
             ? request.Headers["Sec-Fetch-Site"] == "cross-site"
             : origin != $"{request.Scheme}://{request.Host}" && !_config.Cors.Contains(Any) && !_config.Cors.Contains(origin);
-    }
-
-    /// <summary>The names in /etc/hosts that an administrator gave to the loopback interface.</summary>
-    private static IEnumerable<string> NamesOfLoopback()
-    {
-        const string Hosts = "/etc/hosts";
-        return !File.Exists(Hosts) ? [] : File.ReadAllLines(Hosts)
-            .Select(line => line.Split('#')[0].Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
-            .Where(words => words.Length > 1 && IPAddress.TryParse(words[0], out var address) && IPAddress.IsLoopback(address))
-            .SelectMany(words => words[1..]);
     }
 }

@@ -76,6 +76,9 @@ public sealed record EtcdConfig
     /// <summary>Additional host names that clients on the loopback interface may send in the Host header. <c>*</c> allows any.</summary>
     public ImmutableArray<string> HostWhitelist { get; init; } = [];
 
+    /// <summary>Returns a configuration that checks the Host header of each client on the loopback interface.</summary>
+    public EtcdConfig WithCheckedHosts() => this with { HostWhitelist = HostWhitelist.Add("localhost") };
+
     /// <summary>Only root on this machine and users with a right to them may write these keys and the keys below them.</summary>
     public ImmutableArray<string> ProtectedKeys { get; init; } = [];
 

@@ -24,7 +24,20 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
     /// <exception cref="FleetApiException">The port is taken or forbidden.</exception>
     public static async Task<LocalPort> ListenAsync(int port, TimeProvider time, CancellationToken cancel)
     {
-        var listener = new TcpListener(IPAddress.Loopback, port);
+        return new(await TakeAsync(port, Listen, cancel), time);
+
+        Task<TcpListener> Listen()
+        {
+            var started = new TcpListener(IPAddress.Loopback, port);
+            started.Start();
+            return Task.FromResult(started);
+        }
+    }
+
+    /// <summary>Lets a server listen on a port of 127.0.0.1 that no other program has.</summary>
+    /// <exception cref="FleetApiException">The port is taken or forbidden.</exception>
+    public static async Task<T> TakeAsync<T>(int port, Func<Task<T>> listen, CancellationToken cancel)
+    {
         try
         {
             // macOS lets loopback be bound beside a program on all addresses. That program's clients would then reach the cluster.
@@ -33,12 +46,10 @@ internal sealed class LocalPort(TcpListener listener, TimeProvider time) : IDisp
                 throw new SocketException((int)SocketError.AddressAlreadyInUse);
             }
 
-            listener.Start();
-            return new(listener, time);
+            return await listen();
         }
-        catch (SocketException refused)
+        catch (Exception refused) when (refused is SocketException or IOException)
         {
-            listener.Dispose();
             throw new FleetApiException($"cannot listen on 127.0.0.1:{port} ({refused.Message}): name another port, or none", refused);
         }
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Coreutil.FunctionalTests.Fleet;
 using Coreutil.FunctionalTests.Metrics;
 using Coreutil.FunctionalTests.Units;
 
@@ -119,14 +120,12 @@ internal sealed class AlertSite(HostNetwork network) : IAsyncDisposable
     public Task UntilPrometheusHasAsync(string name) =>
         UntilAsync(async () => (await ReadPrometheusAsync()).Contains(name), minutes: 5, $"Prometheus lacks {name}");
 
-    /// <summary>Returns the address of n2's dashboard on this machine's loopback interface.</summary>
-    public async Task<string> ForwardDashboardAsync()
+    /// <summary>Returns the link to n2's dashboard.</summary>
+    public async Task<string> OpenDashboardAsync()
     {
-        int port = FreePorts.Next();
-        string url = $"http://127.0.0.1:{port}/";
-        string[] ends = [$"TCP-LISTEN:{port},bind=127.0.0.1,fork,backlog=50", $"UNIX-CONNECT:{network["n2"].Inside("/run/fleet.sock")}"];
-        _daemons.Add(await Daemon.StartAsync(PeerFiles.Command("socat"), ends, () => Daemon.SucceedsAsync($"{url}x-page.css")));
-        return url;
+        var dashboard = await DashboardRun.StartAsync(network["n2"].Inside("/run/fleet.sock"));
+        _daemons.Add(dashboard.Process);
+        return dashboard.Link;
     }
 
     public async ValueTask DisposeAsync()

@@ -37,7 +37,7 @@ public sealed class AlertTests
     private static async Task LookAtDashboardAsync(AlertSite site)
     {
         await using var browser = await Browser.StartAsync(site.Network.Directory["profile"]);
-        await browser.OpenAsync(await site.ForwardDashboardAsync());
+        await browser.OpenAsync(await site.OpenDashboardAsync());
         await browser.UntilAsync("main > :first-child", "http://shop.test has no healthy instance");
         await browser.UntilAsync("#alerts", "fleetctl logs shop.service");
         await browser.UntilAsync("#machines", "98% of 1.0 MiB at /var/lib/containers");

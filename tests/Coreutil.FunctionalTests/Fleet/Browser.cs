@@ -11,7 +11,7 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(2);
     private readonly ClientWebSocket _socket = new();
     private int _calls;
-    private bool _isLoaded;
+    private int _loads;
     private string _lastLoadError = "none";
 
     public static async Task<Browser> StartAsync(string profile)
@@ -36,12 +36,13 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
         }
     }
 
-    public async Task OpenAsync(string url)
+    /// <param name="loads">2 for a page that sends the browser on to another one.</param>
+    public async Task OpenAsync(string url, int loads = 1)
     {
         using var late = new CancellationTokenSource(_patience);
-        _isLoaded = false;
+        _loads = 0;
         await CallAsync("Page.navigate", new() { ["url"] = url });
-        while (!_isLoaded)
+        while (_loads < loads)
         {
             await ReceiveAsync(url, late.Token);
         }
@@ -180,7 +181,7 @@ internal sealed class Browser(Daemon process) : IAsyncDisposable
 
         bool hasThrown = (string?)message["method"] == "Runtime.exceptionThrown";
         Assert.False(hasThrown || message["error"] is not null, $"{awaited}: {message}\nthe last failed request: {_lastLoadError}");
-        _isLoaded |= (string?)message["method"] == "Page.loadEventFired";
+        _loads += (string?)message["method"] == "Page.loadEventFired" ? 1 : 0;
         return message;
     }
 }

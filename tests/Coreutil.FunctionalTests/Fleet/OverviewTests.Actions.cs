@@ -36,7 +36,8 @@ public sealed partial class OverviewTests
         await using var browser = await Browser.StartAsync(_directory["profile"]);
         await using var cluster = await FleetCluster.StartNamedAsync(_directory, 2, _slow);
         await StartApplicationAsync(cluster);
-        await browser.OpenAsync($"http://127.0.0.1:{cluster[0].Port}/");
+        await using var dashboard = await DashboardRun.StartAsync(cluster[0].Socket);
+        await browser.OpenAsync(dashboard.Link);
         await browser.UntilAsync("#counts", "running 7 Units pending 0 Units restarting 0 Units unready 0 Units failed 2");
         var untouched = await cluster.MainPidsAsync("db.service", "api@1.service");
         string moving = (await cluster[1].MainPidsAsync("web@1.service", "web@2.service")).Keys.Single().Split('/')[1];
@@ -139,7 +140,7 @@ public sealed partial class OverviewTests
         await browser.UntilAsync("#drain-progress", "1 unit still to move. Waiting: deployment 2 is under way");
         await PhotographLayoutsAsync(browser, "drain");
         await browser.PressAsync("Escape");
-        await browser.UntilAsync("#events", $"{NameOf(cluster[1])} drain 127.0.0.1");
+        await browser.UntilAsync("#events", $"{NameOf(cluster[1])} drain {Environment.UserName}@");
     }
 
     private static async Task RestartGlobalUnitAsync(Browser browser, FleetCluster cluster)

@@ -11,7 +11,8 @@ public sealed partial class OverviewTests
         await using var browser = await Browser.StartAsync(_directory["profile"]);
         await using var cluster = await FleetCluster.StartNamedAsync(_directory, 2, _slow);
         await DeployTwoApplicationsAsync(cluster);
-        await browser.OpenAsync($"http://127.0.0.1:{cluster[0].Port}/");
+        await using var dashboard = await DashboardRun.StartAsync(cluster[0].Socket);
+        await browser.OpenAsync(dashboard.Link);
         await browser.UntilAsync("#units tbody", "staging 5 of 5 running");
 
         // The mailer ends three times, and then runs, as a unit in a loop does most of the time.
@@ -60,7 +61,8 @@ public sealed partial class OverviewTests
         string[] write = ["--endpoint", cluster.Etcd, "set", "/_coreos.com/fleet/x-backups/db.service", Record];
         (await Published.RunAsync(Published.Link("etcdctl"), write)).Of("set");
 
-        await browser.OpenAsync($"http://127.0.0.1:{cluster[0].Port}/");
+        await using var dashboard = await DashboardRun.StartAsync(cluster[0].Socket);
+        await browser.OpenAsync(dashboard.Link);
         await browser.UntilAsync("#units tbody", "db.service");
         await browser.ClickAsync("#units", "db.service");
         await browser.UntilAsync("#snapshots", "The last backup has failed: the store is away 5c0e9a41, ");

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
+using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
@@ -68,7 +70,8 @@ public sealed partial class OverviewTests : IAsyncLifetime
     {
         await using var browser = await Browser.StartAsync(_directory["profile"]);
         await using var cluster = await FleetCluster.StartNamedAsync(_directory, 3, _slow);
-        await browser.OpenAsync($"http://127.0.0.1:{cluster[0].Port}/");
+        await using var dashboard = await DashboardRun.StartAsync(cluster[0].Socket);
+        await browser.OpenAsync(dashboard.Link);
         await browser.UntilAsync("#counts", "Machines up 3 Machines lost 0 Units wanted 0");
 
         // A new leader records only the changes after its first look at the registry, which can take a second.
@@ -126,6 +129,40 @@ public sealed partial class OverviewTests : IAsyncLifetime
         await cluster[1].UntilRegisteredAsync();
         (await cluster[1].FleetctlAsync("destroy", "db")).Of("destroy");
         await browser.UntilAsync("#counts", "wanted 4");
+    }
+
+    [Fact]
+    public async Task The_link_of_the_dashboard_works_once_and_a_server_on_another_port_gets_no_credential()
+    {
+        await using var browser = await Browser.StartAsync(_directory["profile"]);
+        await using var cluster = await FleetCluster.StartAsync(_directory, 1, _slow);
+        await using var dashboard = await DashboardRun.StartAsync(cluster[0].Socket);
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+
+        // fleetctl gives the browser such a file, so the cookie must hold after a navigation from another site.
+        await File.WriteAllTextAsync(_directory["open.html"], $"""<meta http-equiv="refresh" content="0; url={dashboard.Link}">""", Cancel);
+        await browser.OpenAsync($"file://{_directory["open.html"]}", loads: 2);
+        await browser.UntilAsync("#connection", "Live");
+        var page = new Uri(await browser.EvaluateAsync("location.href"));
+        await browser.OpenAsync(dashboard.Link);
+        await browser.UntilAsync("body", "works once");
+        await browser.OpenAsync($"{page}");
+        await browser.UntilAsync("#connection", "Live");
+
+        var reading = ReadRequestAsync().WaitAsync(_patience, Cancel);
+        await browser.EvaluateAsync($"setTimeout(() => location = 'http://{other.LocalEndpoint}/')");
+        Assert.StartsWith("GET / ", await reading, StringComparison.Ordinal);
+        Assert.DoesNotMatch($"(?i)cookie|{page.AbsolutePath.Trim('/')}", await reading);
+        using var withoutCookie = await Daemon.Http.GetAsync(new Uri(page, "fleet/v1/x-runs"), Cancel);
+        Assert.Equal(HttpStatusCode.Forbidden, withoutCookie.StatusCode);
+
+        async Task<string> ReadRequestAsync()
+        {
+            using var client = await other.AcceptSocketAsync(Cancel);
+            byte[] head = new byte[8192];
+            return Encoding.ASCII.GetString(head, 0, await client.ReceiveAsync(head, Cancel));
+        }
     }
 
     [Fact]

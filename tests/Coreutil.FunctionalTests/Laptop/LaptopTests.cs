@@ -95,6 +95,7 @@ public sealed class LaptopTests
         await laptop.ShellAsync("""
             fleetctl forward web 8000 >~/web 2>&1 & echo $! >~/pids
             fleetctl forward db >~/db 2>&1 & echo $! >>~/pids
+            fleetctl dashboard >~/page 2>&1 & echo $! >>~/pids
             fleetctl logs -f web >~/log 2>&1 & echo $! >>~/pids
             curl -s --connect-timeout 1 10.0.0.2:7000; test $? = 28
             """);
@@ -103,6 +104,12 @@ public sealed class LaptopTests
         await laptop.ShellAsync("curl -sS 127.0.0.1:8000/large | cmp - site/large");
         await laptop.UntilAsync("grep url:/large ~/log");
         await laptop.ShellAsync("fleetctl forward db 8000 2>&1 | grep 'cannot listen on 127.0.0.1:8000'");
+        await laptop.UntilAsync("cat ~/page; grep ^http ~/page");
+        await laptop.ShellAsync("""
+            page=$(curl -sS -c ~/cookies -w '%{redirect_url}' $(grep ^http ~/page))
+            curl -fsS -b ~/cookies ${page}x-page.js | grep followCluster &&
+            curl -fsS -b ~/cookies ${page}fleet/v1/units/web.service | grep launched
+            """);
         await member.UntilAsync("fleetctl history --changes | grep deploy@ | grep forward | grep -c web.service | grep -x 1");
 
         await member.ShellAsync("systemctl stop second-sshd");

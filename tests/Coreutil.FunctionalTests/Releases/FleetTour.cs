@@ -12,7 +12,8 @@ internal static class FleetTour
 
     public static async Task RunAsync(Tour tour)
     {
-        await StartAsync(tour, listen: "unix://{dir}/fleet.sock");
+        tour.Reserve("page");
+        await StartAsync(tour, listen: "unix://{dir}/fleet.sock,{page}?readonly=true");
         using var handler = new SocketsHttpHandler { ConnectCallback = (_, cancel) => ConnectAsync($"{tour["dir"]}/fleet.sock", cancel) };
         using var http = new HttpClient(handler);
         tour.Http = http;
@@ -104,8 +105,6 @@ internal static class FleetTour
             GET /fleet/v1/x-forced-stops
             GET /fleet/v1/x-former-machines
             GET /metrics
-            GET /x-page.css
-            GET /x-page.js
             """);
         await tour.AskAsync("fleet", """PUT /fleet/v1/x-alerts {"secret":"unset"}""", 409);
         await tour.RunAsync("fleetctl alerts -o json", Fleetctl);
@@ -114,11 +113,12 @@ internal static class FleetTour
         await tour.AskAsync("fleet", "POST /fleet/v1/x-units/a.service/exec", 400);
         await tour.AskAsync("fleet", "POST /fleet/v1/x-units/a.service/forward", 409);
         await tour.AskAsync("fleet", "DELETE /fleet/v1/x-machines/m1", 409);
-        using var page = new HttpRequestMessage(HttpMethod.Get, tour["fleet"])
+        foreach (string file in (string[])["/", "/x-page.css", "/x-page.js"])
         {
-            Headers = { { "Accept", "text/html" }, { "Sec-Fetch-Site", "none" }, { "User-Agent", "Mozilla/5.0" } },
-        };
-        await tour.SendAsync("fleet GET /", page, error: null, tour.Http);
+            using var page = new HttpRequestMessage(HttpMethod.Get, tour["page"] + file) { Headers = { { "Accept", "text/html" } } };
+            await tour.SendAsync($"fleet GET {file}", page, error: null, Daemon.Http);
+        }
+
         await tour.RunAllAsync(Fleetctl, """
             fleetctl list-machines -o json
             fleetctl list-units -o json

@@ -36,8 +36,8 @@ public sealed class SourceRulesTests
         string[] launcher = ["Launcher.cs", "ProgramStart.cs"];
         string[] ofUsers =
         [
-            "ChildProgram.cs", "JournalLines.cs", "LocalCommand.cs", "RunningCommand.cs", "ShellCommand.cs", "SshClient.cs",
-            "WatchPrograms.cs",
+            "ChildProgram.cs", "DefaultBrowser.cs", "JournalLines.cs", "LocalCommand.cs", "RunningCommand.cs", "ShellCommand.cs",
+            "SshClient.cs", "WatchPrograms.cs",
         ];
         string[] ofUnits = ["Coreutil.DockerAttach/Program.cs", "Spawner.cs"];
         string[] daemons = ["DetachedProcess.cs", "GuardProcess.cs", "PodmanService.cs", "UnitdClient.cs"];

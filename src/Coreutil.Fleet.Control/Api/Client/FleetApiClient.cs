@@ -205,6 +205,11 @@ public sealed partial class FleetApiClient : IFleetApi, IGuardedApi, IDisposable
         return await IsOfferedAsync(reply, cancel);
     }
 
+    /// <summary>Sends a request of the dashboard, and returns any answer. The page does not wait, so it takes no place in the queue.</summary>
+    /// <param name="target">The escaped path after <c>/fleet/v1/</c>, with its query.</param>
+    public Task<HttpResponseMessage> PassAsync(HttpMethod method, string target, HttpContent? content, CancellationToken cancel) =>
+        SendAsync(method, target, content, cancel, hasTicket: false);
+
     public void Dispose()
     {
         _http.Dispose();
@@ -288,7 +293,8 @@ public sealed partial class FleetApiClient : IFleetApi, IGuardedApi, IDisposable
 
     /// <param name="mayRepeat">The request does no harm if it arrives twice.</param>
     private async Task<HttpResponseMessage> SendAsync(
-        HttpMethod method, string path, HttpContent? content, CancellationToken cancel, string? upgrade = null, bool mayRepeat = false)
+        HttpMethod method, string path, HttpContent? content, CancellationToken cancel, string? upgrade = null, bool mayRepeat = false,
+        bool hasTicket = true)
     {
         // A channel into a unit changes nothing in the cluster, and must open without a quorum too.
         if (method != HttpMethod.Get && upgrade is null && path != AdmissionPath)
@@ -305,7 +311,7 @@ public sealed partial class FleetApiClient : IFleetApi, IGuardedApi, IDisposable
             ChangeSender.PreventRepeat(request);
         }
 
-        if (isChange)
+        if (isChange && hasTicket)
         {
             request.Headers.Add(Requester.TicketHeader, _ticketId);
         }

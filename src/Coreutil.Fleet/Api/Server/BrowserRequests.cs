@@ -1,25 +1,34 @@
 using System.Net;
+using System.Net.Sockets;
+using Coreutil.Core.Net;
+using Coreutil.Fleet.Dashboard;
 using Coreutil.Fleet.Registry.Records;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;
 
 /// <summary>
-/// Protects the API from web pages that run in a browser with access to it. A foreign page cannot change anything. It also cannot read anything through a host
-/// name that an attacker pointed to this machine (DNS rebinding). fleetd's own page can start, stop and restart units, and
-/// drain machines. It cannot submit a unit, because another program may have served a page at the same local port before.
+/// Protects the API from web pages that run in a browser with access to it. It reads only headers that a page can neither set nor remove.
+/// A unix socket has no page, because a browser reaches it only through a forwarded port, which gives root's rights to all local users.
 /// </summary>
 internal static class BrowserRequests
 {
+    private const string NoPage = "this socket serves no web page: close the forwarded port, and run 'fleetctl dashboard'";
+
     /// <summary>Returns why the request is refused, or null if it is allowed.</summary>
     public static string? Refuse(HttpRequest request)
     {
-        bool isRead = request.Method is "GET" or "HEAD";
-        bool isChangeByPage = !isRead && request.Headers.Origin.Count > 0;
+        bool isChangeByPage = request.Method is not ("GET" or "HEAD") && request.Headers.Origin.Count > 0;
+        bool isOnSocket = request.HttpContext.Features.Get<IConnectionSocketFeature>()?.Socket.AddressFamily == AddressFamily.Unix;
+        if (isOnSocket && (isChangeByPage || WebPage.IsWanted(request)))
+        {
+            return NoPage;
+        }
+
         if (isChangeByPage && !IsOwnButton(request))
         {
-            const string Rights = "it can only start, stop and restart units, and drain machines";
-            return $"only fleetd's own web page can change anything, and {Rights} (Origin: {request.Headers.Origin})";
+            return $"only fleetd's own web page can change anything, and {PageRoutes.Rights} (Origin: {request.Headers.Origin})";
         }
 
         // A foreign page cannot read the answer, but it could occupy streams. Its links still work.
@@ -28,22 +37,31 @@ internal static class BrowserRequests
             return "other web pages cannot use this API";
         }
 
-        string host = request.Host.Host;
-        return (isChangeByPage || (isRead && IsBrowser(request))) && !request.IsHttps && host != "localhost" && !IPAddress.TryParse(host, out _)
-            ? $"use the IP address of this machine or localhost in the browser, not {host}"
-            : null;
+        return request.IsHttps ? null : RefuseHost(request, isChangeByPage, isOnSocket);
     }
 
-    /// <summary>Returns why a page may not ask for an operation of this kind, or null. A scale could bring a unit file.</summary>
+    /// <summary>Returns why a page may not ask for an operation of this kind, or null.</summary>
     public static string? Refuse(HttpRequest request, OperationKind kind) =>
-        request.Headers.Origin.Count == 0 || kind is OperationKind.Restart or OperationKind.Drain
-            ? null
-            : "a web page can only restart units and drain machines";
+        request.Headers.Origin.Count == 0 || PageRoutes.MayBegin(kind) ? null : PageRoutes.Rights;
 
-    public static bool IsBrowser(HttpRequest request) => request.Headers.UserAgent.ToString().StartsWith("Mozilla/", StringComparison.Ordinal);
+    /// <summary>Clients on the network may use any name for this machine, so there only the changes of a page are judged.</summary>
+    private static string? RefuseHost(HttpRequest request, bool isChangeByPage, bool isOnSocket)
+    {
+        string host = request.Host.Host;
+        if (isChangeByPage && host != "localhost" && !IPAddress.TryParse(host, out _))
+        {
+            return $"use the IP address of this machine or localhost in the browser, not {host}";
+        }
+
+        bool isLocal = isOnSocket || LoopbackHost.IsLoopback(request.HttpContext.Connection.LocalIpAddress);
+        return isLocal && LoopbackHost.IsForeign(host)
+            ? $"the host name {host} does not belong to this machine: use the IP address or localhost, "
+                + $"or add the line '127.0.0.1 {host}' to /etc/hosts of fleetd's machine"
+            : null;
+    }
 
     private static bool IsOwnButton(HttpRequest request) =>
         request.Headers.Origin == $"{request.Scheme}://{request.Host}"
         && request.Path.Value?.Split('/') is ["", "fleet", "v1", .. var resource]
-        && resource is ["x-units", _, "start" or "stop"] or ["x-restarts" or "x-drained", _] or ["x-operations"];
+        && PageRoutes.Has(request.Method, resource);
 }

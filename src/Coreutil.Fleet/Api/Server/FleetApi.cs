@@ -1,5 +1,6 @@
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api.Operations;
+using Coreutil.Fleet.Dashboard;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Metrics;

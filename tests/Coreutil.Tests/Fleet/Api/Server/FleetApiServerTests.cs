@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Api.Server;
@@ -87,19 +88,31 @@ public sealed class FleetApiServerTests : IDisposable
     [Theory]
     [InlineData("PUT", "127.0.0.1", "Origin", "http://evil.example", true)]
     [InlineData("POST", "127.0.0.1", "Origin", "null", true)]
-    [InlineData("GET", "evil.example", "User-Agent", "Mozilla/5.0", true)]
+    [InlineData("GET", "evil.example", "User-Agent", "x", true)]
     [InlineData("GET", "127.0.0.1", "User-Agent", "Mozilla/5.0", false)]
     [InlineData("GET", "[::1]:49153", "User-Agent", "Mozilla/5.0", false)]
     [InlineData("GET", "localhost:49153", "User-Agent", "Mozilla/5.0", false)]
-    [InlineData("GET", "core-01.example", "User-Agent", "curl/8", false)]
-    [InlineData("PUT", "core-01.example", "User-Agent", "Go-http-client/1.1", false)]
+    [InlineData("PUT", "domain-sock", "User-Agent", "Go-http-client/1.1", false)]
+    [InlineData("GET", "_2Fvar_2Frun_2Ffleet.sock", "User-Agent", "Python-httplib2/0.9", false)]
     public void A_web_page_cannot_reach_the_API_through_a_users_browser(string method, string host, string header, string value, bool isRefused)
     {
         var request = new DefaultHttpContext().Request;
         (request.Method, request.Scheme, request.Host) = (method, "http", new HostString(host));
         request.Headers[header] = value;
+        request.HttpContext.Connection.LocalIpAddress = IPAddress.Loopback;
 
         Assert.Equal(isRefused, BrowserRequests.Refuse(request) is not null);
+    }
+
+    [Theory]
+    [InlineData("http", "10.0.0.1")]
+    [InlineData("https", "127.0.0.1")]
+    public void A_client_on_the_network_or_with_TLS_may_use_any_host_name(string scheme, string address)
+    {
+        var http = new DefaultHttpContext { Request = { Method = "PUT", Scheme = scheme, Host = new("core-01.example") } };
+        http.Connection.LocalIpAddress = IPAddress.Parse(address);
+
+        Assert.Null(BrowserRequests.Refuse(http.Request));
     }
 
     private Task<FleetApiServer> StartAsync(string options) =>

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api.Server;
+using Coreutil.Fleet.Dashboard;
 using Coreutil.Fleet.Overview;
 using Microsoft.AspNetCore.Http;
 
@@ -15,10 +16,9 @@ public sealed class WebPageTests
     [InlineData("evil.example", "http://evil.example", "x-units/a.service/stop", false)] // DNS rebinding
     [InlineData("localhost:8080", "http://localhost:8080", "units/a.service", false)]
     [InlineData("localhost:8080", "http://localhost:8080", "x-registry/adopt", false)]
-    [InlineData("localhost:8080", "http://localhost:8080", "x-restarts/a.service", true)]
-    [InlineData("localhost:8080", "http://localhost:8081", "x-restarts/a.service", false)]
-    [InlineData("localhost:8080", "http://localhost:8080", "x-drained/m1", true)]
-    [InlineData("localhost:8080", "http://localhost:8081", "x-drained/m1", false)]
+    [InlineData("localhost:8080", "http://localhost:8080", "x-operations", true)]
+    [InlineData("localhost:8080", "http://localhost:8081", "x-operations", false)]
+    [InlineData("localhost:8080", "http://localhost:8080", "x-units/a.service/exec", false)]
     [InlineData("localhost:8080", "http://localhost:8080", "x-units/a.service/restart", false)] // asks no StopRule
     [InlineData("localhost:8080", "http://localhost:8080", "x-deployments", false)]
     [InlineData("localhost:8080", "http://localhost:8080", "x-secrets/password", false)]
@@ -41,11 +41,14 @@ public sealed class WebPageTests
     }
 
     [Theory]
-    [InlineData("Mozilla/5.0", "text/html,*/*", true)]
-    [InlineData("Mozilla/5.0", "*/*", false)]
-    [InlineData("Java/1.8", "text/html,*/*", false)]
-    public async Task Only_a_browser_gets_the_page(string agent, string accept, bool isPage) => Assert.Equal(
-        isPage, await WebPage.TryAnswerAsync(new DefaultHttpContext { Request = { Method = "GET", Path = "/", Headers = { UserAgent = agent, Accept = accept } } }));
+    [InlineData("text/html,*/*", true)]
+    [InlineData("*/*", false)]
+    public async Task Only_a_client_that_asks_for_HTML_gets_the_page(string accept, bool isPage)
+    {
+        var http = new DefaultHttpContext { Request = { Method = "GET", Path = "/", Headers = { Accept = accept } } };
+
+        Assert.Equal(isPage, await WebPage.TryAnswerAsync(http));
+    }
 
     [Theory]
     [InlineData("/x-page.js", true)]

@@ -27,6 +27,7 @@ public sealed class RandomUserTests(ITestOutputHelper output)
     {
         ["adopt"] = "needs a store that has lost its data, which FleetWorld has",
         ["alerts enable"] = "needs a receiver, which AlertLoopTests has, and changes no unit",
+        ["dashboard"] = "opens a port, and changes no unit",
         ["forward"] = "opens a port, and changes no unit",
         ["alerts disable"] = "only undoes alerts enable",
         ["exec"] = "runs a program, and changes no unit",

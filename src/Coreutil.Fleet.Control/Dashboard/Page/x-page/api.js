@@ -1,4 +1,5 @@
-// Requests to the fleetd that has served the page. A refusal becomes an Error with fleetd's message.
+// Requests to fleetd. Their paths are relative, because fleetctl serves the page below a secret one.
+// A refusal becomes an Error with fleetd's message.
 const longestAnswer = 20_000;
 const refreshPause = 1_000;
 const readAttempts = 5;
