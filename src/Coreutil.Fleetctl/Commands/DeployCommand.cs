@@ -71,6 +71,7 @@ internal static class DeployCommand
             var context = output.ForMessages(parsed, session.Context);
             using var shipment = new Shipment(api, context, parsed.GetValue(pushesImages));
             shipment.Pins.SkipsBuilds = parsed.GetValue(skipsBuilds);
+            shipment.Pins.App = request.App;
             var run = new DeployRun(api, context) { Units = units };
             try
             {

@@ -28,6 +28,9 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     /// <summary>With --no-build, the image of a build is the one that has its tag at present.</summary>
     public bool SkipsBuilds { get; set; }
 
+    /// <inheritdoc cref="ImageRequest.App"/>
+    public string? App { get; set; }
+
     public IEnumerable<Parcel> Parcels => _saved.Values.SelectMany(image => image.Parts);
 
     /// <param name="written">The file with the user's own names of volumes. Null: the given one.</param>
@@ -142,7 +145,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         using var step = context.Progress?.Begin(() => PlainText.Of($"Looking up {name}"));
         try
         {
-            return await images.ResolveImageAsync(new(unit, file.Serialise()), cancel);
+            return await images.ResolveImageAsync(new(unit, file.Serialise(), App: App), cancel);
         }
         catch (FleetApiException refused)
         {
