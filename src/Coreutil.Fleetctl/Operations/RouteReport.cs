@@ -23,7 +23,7 @@ internal static class RouteReport
     private const string NoIngress = "no machine has an ingress: give one --ingress in 'coreutil setup' or 'coreutil node'";
     private static readonly TimeSpan _certificateTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>The time in which an ingress starts, loads a certificate that has come, and tries a new instance.</summary>
+    /// <summary>The time in which an ingress starts, loads a certificate that has come, and tries a new instance or primary.</summary>
     private static readonly TimeSpan _ingressTimeout = TimeSpan.FromSeconds(15);
 
     public static async Task<RouteVerdict> JudgeAsync(
@@ -36,8 +36,8 @@ internal static class RouteReport
             return RouteVerdict.None;
         }
 
-        var (routes, ingresses) = await WaitForCertificatesAsync(api, context, services, cancel);
-        string[] stopped = routes.Any(route => route.Healthy == 0) ? await FindStoppedAsync(api, cancel) : [];
+        string[] stopped = await FindStoppedAsync(api, cancel);
+        var (routes, ingresses) = await WaitForCertificatesAsync(api, context, services, stopped, cancel);
         var byStop = routes.ToLookup(route => route.Healthy == 0 && stopped.Contains(route.Service));
         var verdict = Judge([.. byStop[false]], ingresses, context.Time.GetUtcNow());
         var notes = byStop[true].Select(route => $"{route.Url} is not served until you start {route.Service}.");
@@ -120,7 +120,7 @@ internal static class RouteReport
     }
 
     private static async Task<(RouteRow[] Routes, IngressRow[] Ingresses)> WaitForCertificatesAsync(
-        IFleetApi api, AppletContext context, HashSet<string> services, CancellationToken cancel)
+        IFleetApi api, AppletContext context, HashSet<string> services, string[] stopped, CancellationToken cancel)
     {
         var watch = new OperationWatch(context, "The units have their files. 'fleetctl status' shows its routes.");
         using var step = context.Progress?.Begin(() => "Waiting for certificates");
@@ -130,13 +130,14 @@ internal static class RouteReport
             var overview = await watch.AskAsync(api.ReadOverviewAsync, cancel);
             RouteRow[] routes = [.. (overview?.Routes ?? []).Where(route => services.Contains(route.Service))];
             IngressRow[] ingresses = [.. overview?.Ingresses ?? []];
-            if (ingresses.Length > 0 && routes.Any(IsWaiting) && pause.Waited <= _certificateTimeout)
+            var awaited = Array.FindAll(routes, route => ingresses.Length > 0 && !stopped.Contains(route.Service));
+            if (awaited.Any(IsWaiting) && pause.Waited <= _certificateTimeout)
             {
                 certifiedAfter = pause.Waited;
                 continue;
             }
 
-            bool hasLate = routes.Any(route => FindLate(route, ingresses, context.Time.GetUtcNow()).Any());
+            bool hasLate = awaited.Any(route => route.Healthy == 0 || FindLate(route, ingresses, context.Time.GetUtcNow()).Any());
             bool isStarting = ingresses.Any(ingress => ingress.Error == IngressState.Starting);
             if (!(hasLate || isStarting) || pause.Waited > certifiedAfter + _ingressTimeout)
             {

@@ -50,8 +50,10 @@ public sealed class RoutingTests
     public void An_address_and_a_port_lead_to_one_service(string present, string added, bool isRefused)
     {
         Job[] jobs = [JobOf("a", present), JobOf("b@1", added), JobOf("b@2", added)];
+        var edge = Fleets.Machine("edge") with { IsNative = true, Ingress = new(80, 443, HasAcme: true) };
+        var cluster = RegistrySnapshot.Empty with { Machines = RegistrySnapshot.Empty.Machines.Add(edge.Id, edge) };
 
-        Assert.Equal(isRefused, AdmissionRules.Judge(new(RegistrySnapshot.Empty, jobs)).Refusal is not null);
+        Assert.Equal(isRefused, AdmissionRules.Judge(new(cluster, jobs)).Refusal is not null);
     }
 
     [Theory]

@@ -36,12 +36,14 @@ public sealed class RouteReportTests
     }
 
     [Fact]
-    public void The_report_waits_for_the_certificate_and_then_for_the_ingress()
+    public void The_report_waits_for_the_certificate_an_instance_and_the_ingress()
     {
         Show(_route with { Expires = null }, _ingress);
         Begin();
         Pass(30);
 
+        Show(_route with { Healthy = 0 }, _ingress);
+        Pass(2);
         Show(_route with { ServedBy = [] }, _ingress);
         Pass(2);
         Show(_route, _ingress);

@@ -147,7 +147,7 @@ public sealed class RoutePasswordTests : IDisposable
         string output = _fleet.Expect(1, $"deploy {Site(unit, address, "one", program: "false")}");
 
         output.Says("The old version is restored");
-        Assert.Equal(isOpen, output.Contains($"WARNING: http://{address} is open", StringComparison.Ordinal));
+        Assert.Equal(isOpen, output.Contains($"\nhttp://{address} is open", StringComparison.Ordinal));
     }
 
     [Theory]
