@@ -2,6 +2,7 @@ using System.Net;
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Firewall;
 using Coreutil.Fleet.Hosts;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Cluster.Entry;
 
@@ -36,8 +37,7 @@ public static class FirstPorts
             return;
         }
 
-        using var registry = store.OpenRegistry();
-        var snapshot = await registry.ReadAsync(cancel);
+        var snapshot = await RegistryTree.ReadAsync(store.Keys, store.Paths, cancel);
         if (snapshot.Jobs.IsEmpty && snapshot.Machines.Keys.All(id => id == store.Own.Id))
         {
             await store.Roster.WriteAsync(setting, cancel);

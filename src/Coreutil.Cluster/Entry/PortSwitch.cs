@@ -6,7 +6,7 @@ using Coreutil.Fleet.Hosts;
 
 namespace Coreutil.Cluster.Entry;
 
-/// <summary>Stores <c>--private-ports</c> and <c>--network</c> for the cluster, and waits until the machines have applied the first.</summary>
+/// <summary>Stores <c>--private-ports</c> and <c>--network</c> for the cluster, and waits until the machines filter.</summary>
 /// <param name="report">Receives the result, and a line for each note.</param>
 public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<string> report, TimeProvider time)
 {
@@ -39,7 +39,7 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
         }
     }
 
-    /// <summary>Returns true if a network was new. A worker has named its network at its join, and cannot name one for the cluster.</summary>
+    /// <summary>Returns true if a network was new. That of a worker counts only for its join.</summary>
     public async Task<bool> NameNetworksAsync(CancellationToken cancel)
     {
         if (choices.Networks is null || place.Files.IsWorker)
@@ -141,7 +141,7 @@ public sealed class PortSwitch(ClusterPlace place, PortChoices choices, Action<s
     private static string[] FindProblems(IEnumerable<ListedMachine> machines, PrivatePorts setting) =>
         setting.IsOn ? [.. machines.Select(machine => PortRules.FindProblem(machine, setting)).OfType<string>()] : [];
 
-    /// <summary>A machine that cannot filter gets no <c>Port=</c>, and the units were stored before, so no port opens by the command.</summary>
+    /// <summary>These are harmless: a machine that cannot filter gets no <c>Port=</c>, and the command opens no port.</summary>
     private static string[] FindNotes(ClusterFacts facts, PrivatePorts setting) =>
         setting.IsOn ? [.. FindProblems(PortRules.MachinesOf(facts), setting), .. PortRules.FindGaps(facts)] : [];
 

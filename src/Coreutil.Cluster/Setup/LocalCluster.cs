@@ -45,9 +45,12 @@ public static class LocalCluster
     }
 
     /// <summary>Returns null unless this machine is a member whose store answers. The caller may be about to repair that.</summary>
-    public static async Task<(string OwnId, RegistrySnapshot Snapshot)?> TryReadAsync(TimeProvider time, CancellationToken cancel)
+    public static Task<(string OwnId, RegistrySnapshot Snapshot)?> TryReadAsync(TimeProvider time, CancellationToken cancel) =>
+        TryReadAsync(new(Root), InstalledServices.StoreSocket, time, cancel);
+
+    internal static async Task<(string OwnId, RegistrySnapshot Snapshot)?> TryReadAsync(
+        ClusterDirectory cluster, Uri rootSocket, TimeProvider time, CancellationToken cancel)
     {
-        var cluster = new ClusterDirectory(Root);
         if (cluster.FindRoster() is not { Own.IsWorker: false })
         {
             return null;
@@ -55,9 +58,8 @@ public static class LocalCluster
 
         try
         {
-            using var store = new ClusterStore(cluster, InstalledServices.StoreSocket, time);
-            using var registry = store.OpenRegistry();
-            return (store.Own.Id, await registry.ReadAsync(cancel));
+            using var store = new ClusterStore(cluster, rootSocket, time);
+            return (store.Own.Id, await RegistryTree.ReadAsync(store.Keys, store.Paths, cancel));
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure) || failure is IOException or TlsFilesException)
         {

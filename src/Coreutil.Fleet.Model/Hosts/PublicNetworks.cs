@@ -1,6 +1,5 @@
 using System.Net;
 using Coreutil.Core.Net;
-using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Hosts;
 
@@ -20,8 +19,6 @@ public sealed record PublicNetworks(string Named)
     /// <summary>Returns the value of <c>--network</c> that names these addresses: the narrowest network of each family.</summary>
     public static string Around(IEnumerable<string> addresses) =>
         string.Join(',', addresses.Select(IPAddress.Parse).GroupBy(address => address.AddressFamily).Select(same => Around([.. same])));
-
-    internal static string KeyIn(RegistryKeys paths) => $"{paths.Roster}/networks";
 
     public PublicNetworks With(string? more) =>
         new(string.Join(',', $"{Named},{more}".Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct()));

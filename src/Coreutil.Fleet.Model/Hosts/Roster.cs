@@ -62,7 +62,7 @@ public sealed class Roster
     {
         var values = files.ToDictionary(StringComparer.Ordinal);
         values.Remove(paths.PrivatePorts, out string? privatePorts);
-        values.Remove(PublicNetworks.KeyIn(paths), out string? networks);
+        values.Remove(paths.PublicNetworks, out string? networks);
         var isToken = values.ToLookup(file => file.Key.StartsWith($"{paths.WorkerTokens}/", StringComparison.Ordinal), file => file.Value);
         return new(isToken[false].Select(ReadHost).OfType<Host>(), values.ContainsKey(paths.RosterClosed))
         {

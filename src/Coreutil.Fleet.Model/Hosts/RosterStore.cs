@@ -34,7 +34,7 @@ public sealed class RosterStore(IKeysApi keys, RegistryKeys paths)
         keys.SetAsync(paths.PrivatePorts, JsonSerializer.Serialize(setting, HostsJson.Default.PrivatePorts), new(), cancel);
 
     public Task WriteAsync(PublicNetworks networks, CancellationToken cancel) =>
-        keys.SetAsync(PublicNetworks.KeyIn(paths), networks.Named, new(), cancel);
+        keys.SetAsync(paths.PublicNetworks, networks.Named, new(), cancel);
 
     /// <summary>Returns false if the entry is no longer as it was read.</summary>
     public async Task<bool> TryReplaceAsync(Host before, Host after, CancellationToken cancel)

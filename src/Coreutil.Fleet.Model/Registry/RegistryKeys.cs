@@ -84,6 +84,8 @@ public sealed class RegistryKeys(string prefix)
 
     public string PrivatePorts => $"{Roster}/private-ports";
 
+    public string PublicNetworks => $"{Roster}/networks";
+
     public string WorkerTokens => $"{Roster}/tokens";
 
     public string RosterEntry(string machineId, bool isWorker) =>

@@ -28,7 +28,7 @@ public static class SafeDefaults
         yield return "- the socket serves no dashboard: run 'fleetctl dashboard' in place of ssh -L";
         yield return "- journals show *** for a unit's secrets, and a worker reads only those of its own units";
         yield return "- present workers and tokens keep their rights, and a new token gives secrets only with --app";
-        yield return "- a new or changed file with a known harm is refused, with the line to add; stored files still fail over and roll back";
+        yield return "- a new or changed file with a known harm is refused, with the line to add; stored ones fail over and roll back";
         if (Names(snapshot?.Jobs.Values.Where(HasBarePort).Select(job => job.Service) ?? []) is { Length: > 0 } bare)
         {
             yield return $"- the next file of each of these needs an address in PublishPort=: {bare}";

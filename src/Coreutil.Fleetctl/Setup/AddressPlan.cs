@@ -25,7 +25,8 @@ internal sealed class AddressPlan(SetupPlan plan)
         get
         {
             var listed = plan.Hosts.SelectMany(host => host.Machines).Where(machine => !plan.Hosts.Any(host => host.HasId(machine.Id)));
-            return [.. plan.Order.Select(Of).OfType<string>().Union(listed.Select(one => one.Address)).Where(one => IPAddress.IsValid(one))];
+            var all = plan.Order.Select(Of).OfType<string>().Union(listed.Select(machine => machine.Address));
+            return [.. all.Where(address => IPAddress.IsValid(address))];
         }
     }
 

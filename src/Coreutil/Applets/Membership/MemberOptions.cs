@@ -100,5 +100,6 @@ internal sealed class MemberOptions(string applet) : MachineOptions
         }
     }
 
-    private static bool IsNoPublicNetwork(string text) => PrivatePorts.ParseNetwork(text) is not { } network || !PublicAddress.IsIn(network);
+    private static bool IsNoPublicNetwork(string text) =>
+        PrivatePorts.ParseNetwork(text) is not { } network || !PublicAddress.IsIn(network);
 }

@@ -57,6 +57,17 @@ public sealed class StartedServicesTests : PreparedMember
     }
 
     [Fact]
+    public async Task The_look_before_an_upgrade_does_not_keep_setup_from_repairing_the_store()
+    {
+        await StartAsync();
+        Assert.Equal("a", (await LocalCluster.TryReadAsync(Files, Etcd.Url, TimeProvider.System, Cancel))?.OwnId);
+
+        await Etcd.StopAsync();
+
+        Assert.Null(await LocalCluster.TryReadAsync(Files, Etcd.Url, TimeProvider.System, Cancel));
+    }
+
+    [Fact]
     public async Task A_removed_worker_is_told_so_at_once()
     {
         await StartAsync();

@@ -66,7 +66,9 @@ public sealed class MachineRulesTests
         _cluster.ChangeMachines(ingress, machine => machine with { Ingress = new(80, 443, HasAcme: false) });
         _cluster.Run("db", Text("db"), on: "m1");
 
-        var verdict = Deploy(Unit("web", Container("PublishPort=0.0.0.0:443:80", $"MachineOf={peer}.service")) with { TargetState = target });
+        var web = Unit("web", Container("PublishPort=0.0.0.0:443:80", $"MachineOf={peer}.service"));
+
+        var verdict = Deploy(web with { TargetState = target });
 
         Assert.Equal(expected, verdict.About("collides with the ingress"));
     }

@@ -37,7 +37,7 @@ public sealed class DeployWaitTests : IDisposable
         _fleet.Pass(30);
 
         Assert.Matches("Not healthy yet: web.service .*status 500", screen.Error);
-        screen.Error.Says("\nhttp://a.test is down");
+        screen.Error.Says("http://a.test is down");
         _fleet.Type("rollback");
         _fleet.Until(() => exit.IsCompleted);
         screen.Error.Says("http://a.test is no longer down");
