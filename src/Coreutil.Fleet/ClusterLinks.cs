@@ -13,12 +13,15 @@ namespace Coreutil.Fleet;
 /// <summary>The connections of this machine to the store, and to the fleetd of the other machines.</summary>
 internal sealed class ClusterLinks : IDisposable
 {
+    private readonly Lazy<EtcdHttpClient> _members;
+
     /// <param name="onRequest">Called for every request to the store.</param>
     public ClusterLinks(FleetConfig config, RosterWatch? roster, Action<EtcdRequest, Uri>? onRequest, TimeProvider time, ILogger log)
     {
         Http = new EtcdHttpClient(StoreOf(config, log, roster) with { OnRequest = onRequest });
         Tls = new() { Endpoints = [], CaFile = config.TlsClientCaFile, CertFile = config.TlsCertFile, KeyFile = config.TlsKeyFile };
         Forwarder = new MachineForwarder(Tls with { Servers = roster?.Machines });
+        _members = new(() => new(Tls with { Endpoints = [new(roster!.Own.PeerUrl)], Servers = roster.Members }));
         Paths = new RegistryKeys(config.EtcdKeyPrefix);
         var home = new RegistryHome(Http, Paths, config.EtcdApi, time);
         Keys = new GuardedKeys(home.Keys(isMember: true), Http.Choice, config.AgentTtl, time);
@@ -44,8 +47,17 @@ internal sealed class ClusterLinks : IDisposable
     /// <summary>Asks for the health of these members.</summary>
     public EtcdSurvey Etcd { get; }
 
+    /// <summary>Asks the members of a roster.</summary>
+    public QuorumWitness Witness => field ??= new((server, path, cancel) =>
+        _members.Value.SendToAsync(server, new(HttpMethod.Get, path) { Patience = QuorumWitness.Patience }, cancel));
+
     public void Dispose()
     {
+        if (_members.IsValueCreated)
+        {
+            _members.Value.Dispose();
+        }
+
         Forwarder.Dispose();
         Http.Dispose();
     }

@@ -85,6 +85,12 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
 
     public EtcdSurvey? Etcd { get; init; }
 
+    /// <inheritdoc cref="FenceGuard.LacksQuorumAsync"/>
+    public Func<CancellationToken, Task<bool>> LacksQuorumAsync { get; init; } = _ => Task.FromResult(false);
+
+    /// <summary>Kills a unit of a simulation. Null: the unit has real processes.</summary>
+    public Func<string, CancellationToken, Task>? KillAsync { get; init; }
+
     /// <summary>Null if nothing would start fleetd again.</summary>
     public Func<CancellationToken, Task>? Reboot { get; init; }
 
@@ -109,7 +115,7 @@ internal sealed class FleetMember
     private readonly string _id;
     private readonly UnitStatePublisher _publisher;
     private readonly HttpChecks _checks;
-    private readonly FencePromise? _promise;
+    private readonly FenceGuard _fenceGuard;
     private readonly PortFilter? _filter;
     private readonly ConnectProbes? _probes;
     private readonly MemoryWatch? _memory;
@@ -125,9 +131,8 @@ internal sealed class FleetMember
     {
         (_config, _time, _log, _id) = (config, ground.Time, ground.Log, readMachine().Id);
         var paths = new RegistryKeys(config.EtcdKeyPrefix);
-        var beats = config.Fence ? new BeatRecord(Path.Combine(config.StateDirectory, "beat"), ground.Boot) : null;
         Mirror = new(ground.Keys, paths, _time, _log) { PollInterval = config.DisableWatches ? config.EngineReconcileInterval : null };
-        Watch = new(ground.Keys, paths, _id, _time, _log) { LastBeat = beats?.Read() ?? _time.GetTimestamp(), Disk = readMachine().Disk };
+        Watch = new(ground.Keys, paths, _id, _time, _log) { Disk = readMachine().Disk };
         Registry = new(ground.Keys, paths, Mirror) { DepartureTtl = config.DepartureTtl };
         Engine = new()
         {
@@ -155,11 +160,13 @@ internal sealed class FleetMember
         var specifiers = new SpecifierContext { HostName = Environment.MachineName, MachineId = _id };
         string boot = ground.Boot ?? BootIdentity.Read(ground.Manager.SoftReboots);
         Units = new(ground.Manager, new(Path.Combine(config.StateDirectory, "launched"), boot), specifiers);
+        var fenceRecord = new FenceRecord(Path.Combine(config.StateDirectory, "fence"), boot);
+        Fence = new(Watch, fenceRecord, new(config.AgentTtl, config.FenceMargin, config.Fence), _time, _log);
         var volumes = LoadedVolumes.Read(config.StateDirectory);
         var releases = new RegisteredReleases(ground.Keys, paths);
         Presence = new(Registry, Watch, Describe, config.AgentTtl, _time, _log)
         {
-            Beats = beats,
+            OnAccepted = Fence.OnBeat,
             MayHaveUnits = () => known.IsAny,
             FindObstacleAsync = cancel => releases.FindObstacleAsync(_id, ProgramVersion.Current, cancel),
             HasReported = () => _publisher!.HasReported,
@@ -173,7 +180,6 @@ internal sealed class FleetMember
             HasLostAddress = () => Presence.HasLostAddress,
             IsOnTrial = (name, hash) => Watch.Assignment?.IsOnTrial(name, hash) == true,
         };
-        _promise = config.Fence ? new(Registry, Units, _id, config.FenceMargin) : null;
         var open = new OpenRuns(Path.Combine(config.StateDirectory, "runs"), boot);
         var repairs = new UnitRepairs(_time);
         var retries = new UnitRetries(ground.Manager, Units, _time, _log);
@@ -243,7 +249,7 @@ internal sealed class FleetMember
         _publisher = new(
             Registry, Watch, ground.Manager, Units, ground.Containers, health, runs, repairs, retries, _id, config.AgentTtl, _time, _log)
         {
-            Promise = _promise,
+            FenceWaitOf = Fence.WaitOf,
             IsExcused = IsExcused,
             Guard = _dataKeeper?.Guard,
             IsStoreFull = () => Presence.IsStoreFull,
@@ -252,6 +258,12 @@ internal sealed class FleetMember
         Ports = new(health.FindEndpoint, _time) { IsStandby = primaries.IsStandby };
         var drains = new RequestDrains(Registry, health, inspector, _id, _time, _log);
         var stops = new UnitStops(Watch, ground.Manager, Units, health, _publisher, runs, drains, _time, _log);
+        _fenceGuard = new(Fence, Watch, ground.Manager, Units, stops, _id, _time, _log)
+        {
+            KillAsync = ground.KillAsync ?? Workloads.KillAsync,
+            LacksQuorumAsync = ground.LacksQuorumAsync,
+            NoticedOutage = Engine.NoticedOutage,
+        };
         var userStops = new UserStops(ground.Manager, Units, Path.Combine(config.StateDirectory, "stopped"));
         if (ground.Roster is { } roster)
         {
@@ -260,8 +272,8 @@ internal sealed class FleetMember
         }
 
         Agent = new(
-            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _promise, _id), stops, files, runs, repairs,
-            retries, userStops, known, new(_id, config.Fence ? config.AgentTtl + config.FenceMargin : null), _time, _log)
+            Registry, Watch, ground.Manager, Units, _publisher, new(Registry, _publisher, _id), stops, files, runs, repairs,
+            retries, userStops, known, Fence, _id, _time, _log)
         {
             Filter = _filter,
             ReadAddress = () => IPAddress.TryParse(Presence.PublicIp, out var address) ? address : null,
@@ -317,6 +329,8 @@ internal sealed class FleetMember
 
     public AgentLoop Agent { get; }
 
+    public UnitFence Fence { get; }
+
     public MachinePresence Presence { get; }
 
     /// <summary>Completes when the machine is registered for the first time.</summary>
@@ -333,7 +347,7 @@ internal sealed class FleetMember
     public Task[] Run(CancellationToken cancel) =>
     [
         Presence.RunAsync(OnRegisteredAsync, cancel),
-        Agent.GuardAsync(cancel),
+        .. _fenceGuard.Run(cancel),
         _checks.RunAsync(cancel),
         .. Proxies?.Run(cancel) ?? [],
         .. new[] { _filter?.RunAsync(cancel), _probes?.RunAsync(cancel), _memory?.RunAsync(cancel) }.OfType<Task>(),
@@ -365,7 +379,7 @@ internal sealed class FleetMember
         WatchedPart.Loop(_filter?.Progress, "keeps ports private"),
         WatchedPart.Loop(_memory?.Progress, "watches the memory"),
         WatchedPart.Loop(_reboots?.Progress, "takes orders to reboot"),
-        WatchedPart.Chore(Agent.FenceProgress, "stops units after a cut-off") with { WorksWithoutStore = true },
+        WatchedPart.Chore(_fenceGuard.Progress, "stops units after a cut-off") with { WorksWithoutStore = true },
         WatchedPart.Chore(_engineCare?.Progress, "removes unused images"),
         WatchedPart.Chore(_previews?.Progress, "deletes the data of previews"),
         WatchedPart.Chore(_previewCaches?.Progress, "frees the images of previews"),
@@ -374,7 +388,8 @@ internal sealed class FleetMember
     /// <summary>Leaves the cluster. Called after the active parts have ended.</summary>
     public async Task LeaveAsync(LeaveMode mode)
     {
-        var longest = Units.Current.Values.Select(unit => unit.LongestStop).Append(_shortestPurge).Max() + (Agent.Fence ?? TimeSpan.Zero);
+        var longest = Units.Current.Values.Select(unit => unit.LongestStop).Append(_shortestPurge).Max();
+        longest += Fence.IsArmed ? Fence.Settings.StopAfter + Fence.Settings.Wait : TimeSpan.Zero;
         longest = longest < _longestPurge ? longest : _longestPurge;
         using var limit = new CancellationTokenSource(longest, _time);
         var cancel = limit.Token;
@@ -382,7 +397,8 @@ internal sealed class FleetMember
         {
             if (mode == LeaveMode.Purge)
             {
-                await Task.WhenAll(HoldWhileStoppingAsync(longest, cancel), TellLeavingAsync(cancel), PurgeUnitsAsync(cancel));
+                var (hold, telling, purge) = (HoldWhileStoppingAsync(longest, cancel), TellLeavingAsync(cancel), PurgeUnitsAsync(cancel));
+                await Task.WhenAll(_fenceGuard.RunDuringAsync(UntilHeldAsync(hold, purge), cancel), telling, purge);
                 await (Proxies?.StopAsync(cancel) ?? Task.CompletedTask);
                 await (_filter?.StopAsync(cancel) ?? Task.CompletedTask);
                 if (Presence.IsRegistered)
@@ -390,13 +406,13 @@ internal sealed class FleetMember
                     await Registry.RemoveMachineAsync(_id, cancel);
                 }
             }
-            else if (mode == LeaveMode.Keep && _config.Fence)
+            else if (mode == LeaveMode.Keep && Fence.IsArmed)
             {
-                await KeepFencedUnitsAsync(cancel);
+                await _fenceGuard.RunDuringAsync(KeepFencedUnitsAsync(cancel), cancel);
             }
             else if (mode == LeaveMode.Keep)
             {
-                await Registry.HoldMachineAsync(_id, Holds.Absence, cancel);
+                await HoldForAbsenceAsync(cancel);
                 await TellLeavingAsync(cancel);
             }
 
@@ -481,7 +497,8 @@ internal sealed class FleetMember
 
     private async Task OnRegisteredAsync(CancellationToken cancel)
     {
-        await (_promise?.RenewAsync(cancel) ?? Registry.HoldMachineAsync(_id, TimeSpan.Zero, cancel));
+        // With this hold, fence=true also works under an engine that reads no fence from the states.
+        await Registry.HoldMachineAsync(_id, _config.Fence ? Fence.Settings.Wait : TimeSpan.Zero, cancel);
         await _publisher.ForgetAsync(cancel);
         _registered.TrySetResult();
     }
@@ -492,23 +509,20 @@ internal sealed class FleetMember
         await run(cancel);
     }
 
+    private Task HoldForAbsenceAsync(CancellationToken cancel) =>
+        Registry.HoldMachineAsync(_id, _config.Fence ? Holds.Forever : Holds.Absence, cancel);
+
     /// <summary>
-    /// Tells the cluster that the units stay assigned to this machine until it is back, because without fleetd no fence can stop them. If the store cannot be
-    /// reached before the fence is due, the units are stopped.
+    /// Tells the cluster that the fenced units stay until fleetd is back, because nothing else could stop them. If the store cannot be
+    /// reached before their stop is due, it waits for their end.
     /// </summary>
     private async Task KeepFencedUnitsAsync(CancellationToken cancel)
     {
-        if (Agent.IsCutOff)
+        while (!Fence.IsStopDue)
         {
-            // The hold that the machine has published ends by itself, so the cluster needs no further word.
-            await PurgeUnitsAsync(cancel);
-            return;
-        }
-
-        while (!Agent.IsCutOff)
-        {
-            if (await ExpectedFailure.TryAsync(Registry.HoldMachineAsync(_id, Holds.Forever, cancel)))
+            if (await ExpectedFailure.TryAsync(HoldForAbsenceAsync(cancel)) && !Fence.IsStopDue)
             {
+                Fence.OnHeld();
                 await TellLeavingAsync(cancel);
                 return;
             }
@@ -516,22 +530,29 @@ internal sealed class FleetMember
             await Task.Delay(_retry, _time, cancel);
         }
 
-        await PurgeUnitsAsync(cancel);
-
-        // A request without an answer may still be carried out, and would keep the units here for ever. Tell the cluster that they are down.
-        while (!await ExpectedFailure.TryAsync(Registry.RemoveMachineAsync(_id, cancel)))
+        await Units.ReadAsync(cancel);
+        while (await _fenceGuard.ListRunningAsync(cancel) is not [])
         {
             await Task.Delay(_retry, _time, cancel);
         }
     }
 
-    /// <summary>
-    /// Keeps the units assigned to this machine while they stop. The heartbeats have ended, so a slow unit would otherwise start elsewhere too early. A machine
-    /// with a fence has already published such a time.
-    /// </summary>
-    private async Task HoldWhileStoppingAsync(TimeSpan longest, CancellationToken cancel)
+    /// <summary>Returns when the fenced units need no guard any more, because the engine waits for their stop, or they are gone.</summary>
+    private async Task UntilHeldAsync(Task<bool> hold, Task purge)
     {
-        for (bool isRetry = false; !_config.Fence && Presence.IsRegistered && !Units.Current.IsEmpty; isRetry = true)
+        if (!await hold || Fence.IsStopDue)
+        {
+            await purge;
+        }
+    }
+
+    /// <summary>
+    /// Keeps the units assigned to this machine while they stop. The heartbeats have ended, so a slow unit would otherwise start elsewhere
+    /// too early. Returns true if the store has the hold.
+    /// </summary>
+    private async Task<bool> HoldWhileStoppingAsync(TimeSpan longest, CancellationToken cancel)
+    {
+        for (bool isRetry = false; Presence.IsRegistered && !Units.Current.IsEmpty; isRetry = true)
         {
             if (await ExpectedFailure.TryAsync(Registry.HoldMachineAsync(_id, longest, cancel)))
             {
@@ -541,11 +562,13 @@ internal sealed class FleetMember
                     await _publisher.PublishAsync(cancel);
                 }
 
-                return;
+                return true;
             }
 
             await Task.Delay(_retry, _time, cancel);
         }
+
+        return false;
     }
 
     private async Task PurgeUnitsAsync(CancellationToken cancel)

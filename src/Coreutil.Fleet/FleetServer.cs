@@ -232,6 +232,7 @@ public sealed class FleetServer : IAsyncDisposable
         {
             HasProxies = true,
             Etcd = _links.Etcd,
+            LacksQuorumAsync = cancel => _links.Witness.LacksQuorumAsync(_roster?.Current ?? Roster.Open, cancel),
             Reboot = canReboot ? SystemdUnitManager.RebootAsync : null,
             Roster = _roster,
             Engine = _facts.Engine,

@@ -69,7 +69,7 @@ internal sealed class MachineFacts
             Architecture = MachineEngine.Processor,
             HasRestic = Restic.IsInstalled,
             LackingPaths = ProgramLinks.FindLackingPaths(Environment.ProcessPath!),
-            HasFence = _config.Fence,
+            Fences = _config.Fence ? FenceScope.Movable : FenceScope.Deployed,
         };
     }
 

@@ -19,11 +19,6 @@ public sealed class Restores(RestoreRequest request, Action<string> report, Prog
         var setup = new SetupSteps(executable, report, progress, time);
         var machine = await ThisMachine.OfSetupAsync(choices.Address, cancel);
         await setup.CheckOptionsAsync(choices, machine.Member, cancel);
-        if (machine.Fleet.Fence)
-        {
-            report("fencing is on, so a fleetd without a quorum first stops its units, which can take minutes");
-        }
-
         Directory.CreateDirectory(machine.Root, PrivateFiles.DirectoryMode);
         var steps = new RestoreSteps(machine, StopServicesAsync, report, progress, time);
         var previous = machine.Files.Address;

@@ -11,7 +11,7 @@ internal static partial class AgentLog
     public static partial void DuplicateMachine(this ILogger log, string id, TimeSpan pause);
 
     [LoggerMessage(
-        240, LogLevel.Error, "This machine does not register: {Obstacle}. Meanwhile the cluster may start its units a second time")]
+        240, LogLevel.Error, "This machine does not register: {Obstacle}. Meanwhile its units that are not fenced may start twice")]
     public static partial void WaitingForRelease(this ILogger log, string obstacle);
 
     [LoggerMessage(5, LogLevel.Warning, "Machine not registered: {Cause}")]
@@ -32,8 +32,11 @@ internal static partial class AgentLog
     [LoggerMessage(15, LogLevel.Warning, "Unit states not published: {Cause}")]
     public static partial void PublishFailed(this ILogger log, string cause);
 
-    [LoggerMessage(26, LogLevel.Error, "No etcd for {Lost}: stopping this machine's units, which may run elsewhere by now (fence)")]
-    public static partial void Fenced(this ILogger log, TimeSpan lost);
+    [LoggerMessage(26, LogLevel.Error, "No etcd for {Lost}: stopping the fenced units, because they may start elsewhere: {Units}")]
+    public static partial void Fenced(this ILogger log, TimeSpan lost, string units);
+
+    [LoggerMessage(260, LogLevel.Error, "Killing the fenced Unit({Unit}), because it has not stopped within the fence_margin of {Margin}")]
+    public static partial void FenceKills(this ILogger log, string unit, TimeSpan margin);
 
     [LoggerMessage(
         153, LogLevel.Warning,

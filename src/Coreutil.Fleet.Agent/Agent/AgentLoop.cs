@@ -10,10 +10,6 @@ using Microsoft.Extensions.Logging;
 
 namespace Coreutil.Fleet.Agent;
 
-/// <summary>The settings of an agent.</summary>
-/// <param name="Fence">The machine stops its units if no heartbeat has succeeded for this time, because they may run elsewhere by then. Null: no fence.</param>
-public sealed record AgentSettings(string MachineId, TimeSpan? Fence);
-
 /// <summary>
 /// Carries out the tasks that <see cref="AgentTasks"/> plans for this machine. It runs when the orders change and at least every five seconds. A slow stop does
 /// not delay other units: it continues in the background, and later passes skip its unit until it is done.
@@ -21,7 +17,7 @@ public sealed record AgentSettings(string MachineId, TimeSpan? Fence);
 public sealed class AgentLoop(
     IRegistry registry, AssignmentWatch watch, IUnitManager manager, LocalUnits units, UnitStatePublisher publisher, UnitClaims claims,
     UnitStops stops, UnitFiles files, UnitRuns runs, UnitRepairs repairs, UnitRetries retries, UserStops userStops, KnownRegistry known,
-    AgentSettings settings, TimeProvider time, ILogger log)
+    UnitFence fence, string machineId, TimeProvider time, ILogger log)
 {
     private const int Writers = 32;
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(5);
@@ -34,18 +30,10 @@ public sealed class AgentLoop(
     private Assignment? _orders;
     private bool _isReloadDue;
     private bool _hasFailedStop;
-    private bool _isFenced;
     private bool _isPurging;
     private bool _isDistrusting;
 
     public LoopProgress Progress { get; } = new();
-
-    public LoopProgress FenceProgress { get; } = new();
-
-    public TimeSpan? Fence => settings.Fence;
-
-    /// <summary>True if the cluster may have given this machine's units to other machines.</summary>
-    public bool IsCutOff => watch.IsReplaced || watch.SinceBeat > settings.Fence;
 
     /// <summary>Null on a machine without a roster.</summary>
     public IPortFilter? Filter { get; init; }
@@ -82,27 +70,6 @@ public sealed class AgentLoop(
         finally
         {
             await Task.WhenAll(Stopping.Values).EndAsync();
-        }
-    }
-
-    /// <summary>
-    /// Stops this machine's units when they may run elsewhere. It also works before the machine is registered, and while the other loop is blocked.
-    /// </summary>
-    public async Task GuardAsync(CancellationToken cancel)
-    {
-        for (; ; )
-        {
-            if (IsCutOff)
-            {
-                using var pass = FenceProgress.BeginPass();
-                await FenceAsync(cancel);
-            }
-            else
-            {
-                _isFenced = false;
-            }
-
-            await Task.Delay(_second, time, cancel);
         }
     }
 
@@ -166,38 +133,13 @@ public sealed class AgentLoop(
         var assignment = orders switch
         {
             Orders.Assigned assigned => assigned.Assignment,
-            Orders.FromRegistry when await registry.WaitUntilLiveAsync(_interval, cancel) => AgentState.ReadOrders(registry.Snapshot, settings.MachineId),
+            Orders.FromRegistry when await registry.WaitUntilLiveAsync(_interval, cancel) => AgentState.ReadOrders(registry.Snapshot, machineId),
             _ => null,
         };
         if (assignment is not null && await CarryOutAsync(assignment, cancel))
         {
             await publisher.PublishAsync(cancel);
         }
-    }
-
-    /// <summary>Stops all launched units. A failed stop is repeated after one second.</summary>
-    private async Task FenceAsync(CancellationToken cancel)
-    {
-        if (!_isFenced)
-        {
-            _isFenced = true;
-            if (watch.IsReplaced)
-            {
-                log.MachineReplaced(settings.MachineId);
-            }
-            else
-            {
-                log.Fenced(watch.SinceBeat);
-            }
-        }
-
-        if (units.Current.IsEmpty)
-        {
-            // This fleetd was started while the machine was already cut off.
-            await _failures.TryAsync(new("read units"), () => units.ReadAsync(cancel));
-        }
-
-        await stops.FenceAsync(_failures, cancel);
     }
 
     /// <summary>Returns true if there was anything to do.</summary>
@@ -218,6 +160,12 @@ public sealed class AgentLoop(
         if (!_isPurging && !await IsKnownAsync(orders.Epoch, hasUnits: local.Count > 0, cancel))
         {
             return false;
+        }
+
+        if (!_isPurging && fence.Follow(orders, local))
+        {
+            // The engine waits for a fence only if the unit's state shows it.
+            await publisher.PublishAsync(cancel);
         }
 
         bool isNew = !ReferenceEquals(Interlocked.Exchange(ref _orders, orders), orders);
@@ -476,7 +424,7 @@ public sealed class AgentLoop(
                 await files.Guards!.AddAsync(name, cancel);
                 return true;
             case AgentTask.Retry:
-                return IsLaunchWanted(name) && !IsCutOff && await retries.RetryAsync(name, cancel);
+                return IsLaunchWanted(name) && !fence.Bars(name) && await retries.RetryAsync(name, cancel);
             case AgentTask.Start:
                 return await StartAsync(name, cancel);
             default:
@@ -489,7 +437,7 @@ public sealed class AgentLoop(
     {
         string name = unload.UnitName;
         string? hash = units.Current.GetValueOrDefault(name)?.Hash;
-        if (!IsCutOff && !_isPurging)
+        if (!fence.Bars(name) && !_isPurging)
         {
             await stops.LingerAsync(name, IsCalledOff, cancel);
         }
@@ -499,7 +447,7 @@ public sealed class AgentLoop(
             return false;
         }
 
-        await stops.UnloadAsync(name, unload.IsReplacing, IsCutOff, _isPurging, cancel);
+        await stops.UnloadAsync(name, unload.IsReplacing, fence.Bars(name), _isPurging, cancel);
         repairs.Forget(name);
         retries.Forget(name);
         return true;
@@ -517,7 +465,7 @@ public sealed class AgentLoop(
         if (!IsLaunchWanted(name))
         {
             // The launch key of an earlier boot would otherwise show the unit as launched, because no stop follows.
-            await registry.ClearLaunchedAsync(name, settings.MachineId, cancel);
+            await registry.ClearLaunchedAsync(name, machineId, cancel);
         }
 
         string loaded = files.Prepare(load);
@@ -555,7 +503,7 @@ public sealed class AgentLoop(
             await publisher.BeatAsync(name, watch.Layout, cancel);
         }
 
-        if (IsCutOff)
+        if (fence.Bars(name))
         {
             throw new InvalidDataException("this machine is cut off from the cluster");
         }

@@ -106,7 +106,19 @@ public static class AgentState
         }
 
         var published = snapshot.States.Where(state => state.MachineId == machineId).Select(state => state.UnitName);
-        return AssignmentPlan.OrdersFor(machineId, units, published, snapshot.Epoch);
+        return AssignmentPlan.OrdersFor(machineId, units, published, snapshot.Epoch) with { Fenced = ListFenced(snapshot, machineId) };
+    }
+
+    /// <summary>Beside fleet 1.0 it names none, because that engine may move any unit, and waits for no fence.</summary>
+    private static ImmutableArray<string>? ListFenced(RegistrySnapshot snapshot, string machineId)
+    {
+        if (!snapshot.Layout.HasAssignments())
+        {
+            return null;
+        }
+
+        var state = ClusterState.Of(snapshot);
+        return new FenceRule(snapshot, state, new(state)).ListOn(machineId);
     }
 
     /// <summary>Our engine records each copy of data before it exists, so an agent must not get ahead of it.</summary>

@@ -38,8 +38,8 @@ public sealed class MachinePresence(
     /// <summary>The answer of <see cref="FindObstacleAsync"/>, while it holds the registration back.</summary>
     public string? Obstacle { get; private set; }
 
-    /// <summary>If set, successful heartbeats are recorded for the next fleetd.</summary>
-    public BeatRecord? Beats { get; init; }
+    /// <summary>Gets the time at which an accepted heartbeat was sent, before any other key of the machine changes.</summary>
+    public Action<long> OnAccepted { get; init; } = _ => { };
 
     /// <summary>False for a machine that has never worked for a registry.</summary>
     public Func<bool> MayHaveUnits { get; init; } = () => false;
@@ -89,6 +89,7 @@ public sealed class MachinePresence(
                 if (beat is { } isNew)
                 {
                     pause = _firstPause;
+                    OnAccepted(sentAt);
                     if (isNew || !IsRegistered)
                     {
                         await registry.WriteNotesAsync(machine.Id, machine.ApiAddress, cancel);
@@ -98,7 +99,6 @@ public sealed class MachinePresence(
                     }
 
                     watch.OnBeat(sentAt);
-                    Remember(sentAt);
                     Progress.End();
                     await WaitForNextBeatAsync(sentAt, cancel);
                     continue;
@@ -193,18 +193,6 @@ public sealed class MachinePresence(
         }
 
         (PublicIp, HasLostAddress) = (machine.PublicIp, machine.HasLostAddress);
-    }
-
-    private void Remember(long sentAt)
-    {
-        try
-        {
-            Beats?.Write(sentAt);
-        }
-        catch (IOException full)
-        {
-            log.TaskFailed("the record of heartbeats", full.Message);
-        }
     }
 
     /// <summary>The TTL runs from the request, so a slow answer or registration shortens the pause.</summary>

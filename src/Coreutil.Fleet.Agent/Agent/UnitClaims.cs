@@ -7,17 +7,11 @@ namespace Coreutil.Fleet.Agent;
 /// Makes sure that a unit starts on one machine only. The agent first publishes that the unit may run here. Then it reads whether the unit is still assigned to
 /// this machine and unchanged. The engine uses the opposite order: it removes the assignment, then reads which machine has published the unit.
 /// </summary>
-/// <param name="promise">Null if no fence is configured.</param>
-public sealed class UnitClaims(IRegistry registry, UnitStatePublisher publisher, FencePromise? promise, string machineId)
+public sealed class UnitClaims(IRegistry registry, UnitStatePublisher publisher, string machineId)
 {
     /// <exception cref="InvalidDataException">The orders are outdated.</exception>
     public async Task ClaimAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
-        if (promise is not null)
-        {
-            await promise.CoverAsync(unit.LongestStop, cancel);
-        }
-
         await publisher.ClaimAsync(name, cancel);
         var order = await registry.ReadOrderAsync(name, machineId, cancel);
         if (order?.Unit != new DesiredUnit(name, unit.Hash, TargetState.Launched))

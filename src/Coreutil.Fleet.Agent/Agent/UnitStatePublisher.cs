@@ -58,8 +58,8 @@ public sealed class UnitStatePublisher(
     /// <inheritdoc cref="MachinePresence.HasReported"/>
     public bool HasReported { get; private set; }
 
-    /// <summary>Null if no fence is configured.</summary>
-    public FencePromise? Promise { get; init; }
+    /// <inheritdoc cref="PublishedState.FenceWait"/>
+    public Func<string, TimeSpan?> FenceWaitOf { get; init; } = _ => null;
 
     /// <inheritdoc cref="PublishedState.Instance"/>
     public string? Instance { get; init; }
@@ -291,6 +291,7 @@ public sealed class UnitStatePublisher(
         {
             Instance = watch.Layout == RegistryLayout.Native ? Instance : null,
             Container = container,
+            FenceWait = FenceWaitOf(name),
             Start = unit.IsStarted && !read.Activity.MayRun() ? read.LastStart : null,
         };
 
@@ -398,7 +399,7 @@ public sealed class UnitStatePublisher(
         }
 
         long stamp = time.GetTimestamp();
-        await registry.PublishStateAsync(content.State, ShortestLife, content.Layout, cancel);
+        await registry.PublishStateAsync(content.State, ShortestLifeOf(content.State), content.Layout, cancel);
         if (content.IsLaunched
             && !(_beats.TryGetValue(name, out var beat) && beat.Layout == content.Layout && time.GetElapsedTime(beat.Stamp) < period / 2))
         {
@@ -409,18 +410,10 @@ public sealed class UnitStatePublisher(
     }
 
     /// <summary>
-    /// The TTL of a state in upstream's layout. With a fence the state must outlast the machine's object and its hold, because it is
-    /// the only sign of a unit that was destroyed and created again.
+    /// The TTL of a state in upstream's layout. That of a fenced unit must outlast the machine's object and the wait, because it is the
+    /// only sign of a unit that was destroyed and created again.
     /// </summary>
-    private TimeSpan ShortestLife
-    {
-        get
-        {
-            var longest = RegistryLayout.Native.StateTtl(agentTtl);
-            var needed = Promise is null ? agentTtl : (2 * agentTtl) + Promise.Hold;
-            return needed < longest ? needed : longest;
-        }
-    }
+    private TimeSpan ShortestLifeOf(PublishedState state) => state.FenceWait is { } wait ? (2 * agentTtl) + wait : agentTtl;
 
     // Log a repeated failure only once.
     private void TellFailure(string message)

@@ -146,22 +146,19 @@ public sealed class UnitStops(
     }
 
     /// <summary>
-    /// Stops all launched units at once, and marks them as not launched, so that they start again if they still belong to this machine when
+    /// Stops the barred units at once, and marks them as not launched, so that they start again if they still belong to this machine when
     /// the store is back. A unit that has ended for good stays as it is, because it must not run again.
     /// </summary>
-    public async Task FenceAsync(TaskFailures failures, CancellationToken cancel)
+    public async Task FenceAsync(Func<string, bool> isBarred, TaskFailures failures, CancellationToken cancel)
     {
-        var launched = units.Current.Where(unit => unit.Value.IsLaunched).ToDictionary(StringComparer.Ordinal);
-        ImmutableArray<string> started = [.. launched.Keys.Where(name => launched[name].IsStarted)];
+        var barred = units.Current.Where(unit => isBarred(unit.Key)).ToDictionary(StringComparer.Ordinal);
+        string[] started = [.. barred.Keys.Where(name => barred[name].IsStarted)];
         var states = ImmutableDictionary<string, UnitState>.Empty;
-        if (!started.IsEmpty)
-        {
-            await failures.TryAsync(new("read units"), async () => states = await manager.ReadStatesAsync(started, cancel));
-        }
+        await failures.TryAsync(new("read units"), async () => states = await manager.ReadStatesAsync([.. barred.Keys], cancel));
 
         // The cause of an end can take long to read, and the running units must stop before another machine starts them.
-        await FenceUnitsAsync([.. launched.Keys.Where(name => !HasEnded(name))], failures, cancel);
-        foreach (string name in started.Where(name => HasEnded(name) && !launched[name].IsOneTime))
+        await FenceUnitsAsync([.. barred.Keys.Where(NeedsStop)], failures, cancel);
+        foreach (string name in started.Where(name => HasEnded(name) && !barred[name].IsOneTime))
         {
             var end = UnitEnd.Unknown;
             await failures.TryAsync(new("read the end of", name), async () => end = await manager.ReadEndAsync(name, cancel));
@@ -170,6 +167,11 @@ public sealed class UnitStops(
                 await FenceUnitsAsync([name], failures, cancel);
             }
         }
+
+        // A timer or another unit may have started one that is not launched.
+        bool NeedsStop(string name) => barred[name].IsLaunched
+            ? !HasEnded(name)
+            : states.TryGetValue(name, out var state) && state.Activity.MayRun() && state.Activity != Activity.Deactivating;
 
         bool HasEnded(string name) =>
             states.TryGetValue(name, out var state) && state.Activity.IsDown() && state.LastStart != StartResult.Pending;
@@ -180,7 +182,11 @@ public sealed class UnitStops(
 
     private async Task FenceUnitsAsync(string[] names, TaskFailures failures, CancellationToken cancel)
     {
-        await failures.TryAsync(new("record the fence"), () => units.Interrupt(names));
+        await failures.TryAsync(new("record the fence"), () =>
+        {
+            units.Interrupt(names);
+            Array.ForEach(names, name => units.Interrupt(StartedAgainAfter(name).Except(names), waitFor: name));
+        });
         await Task.WhenAll(names.Select(name => failures.TryAsync(new("fence", name), async () =>
         {
             await manager.StopAsync(name, cancel);

@@ -36,9 +36,11 @@ public sealed class EngineLoop(
     private readonly OlderEngines _olderEngines = new(registry, time);
     private readonly OperationRunner _operations = new(registry, time, log, settings.Etcd);
     private readonly LateMachines _lateMachines = new(settings.RescheduleGrace, settings.AgentTtl, settings.AgentTtl);
+    private readonly FenceWaits _fenceWaits = new(settings);
     private readonly TimeSpan _longestBlindness = settings.LeaseTtl * 2;
     private readonly long _start = time.GetTimestamp();
     private ImmutableSortedDictionary<string, string> _late = ImmutableSortedDictionary<string, string>.Empty;
+    private ImmutableHashSet<string> _fencing = [];
     private Planner? _planner;
     private RegistrySnapshot? _decidedFor;
     private ImmutableHashSet<string> _refused = [];
@@ -91,7 +93,7 @@ public sealed class EngineLoop(
             }
 
             // Check more often while machines are late, because heartbeats also matter then and do not wake this loop. Operations wait for time too.
-            var interval = _late.IsEmpty && !_operations.IsBusy ? settings.Interval : settings.Interval / 4;
+            var interval = _late.IsEmpty && _fencing.IsEmpty && !_operations.IsBusy ? settings.Interval : settings.Interval / 4;
             await (isLeader ? registry.WaitForChangeAsync(seen, _pace.Shorten(interval), cancel) : RestAsync(cancel));
         }
     }
@@ -260,8 +262,10 @@ public sealed class EngineLoop(
             return true;
         }
 
+        var askedAt = time.GetElapsedTime(_start);
         if (!lease.IsHeld && await lease.IsOthersAsync(cancel))
         {
+            _fenceWaits.OnQuorum(askedAt, time.GetElapsedTime(_start));
             OnLooked(isLeader: false);
             return false;
         }
@@ -276,6 +280,7 @@ public sealed class EngineLoop(
         _layout = lease.IsHeld ? _layout : null;
         long stamp = time.GetTimestamp();
         var held = await lease.TryHoldAsync(_layout, cancel);
+        _fenceWaits.OnQuorum(askedAt, time.GetElapsedTime(_start));
         _lapses += time.GetElapsedTime(_renewed) >= settings.LeaseTtl ? 1 : 0;
         _renewed = stamp;
         OnLooked(held.IsLeader);
@@ -363,10 +368,12 @@ public sealed class EngineLoop(
             log.MachineLate(id, reason);
         }
 
+        var fencing = _fenceWaits.Judge(planner.Registry, _leaderships + _lapses + reading, time.GetElapsedTime(_start));
         bool isTold = _layout == snapshot.Layout && !_pace.IsHolding;
-        bool isSame = isTold && ReferenceEquals(snapshot, _decidedFor) && late.Keys.SequenceEqual(_late.Keys);
-        _late = late;
-        var state = ClusterState.Of(snapshot, late.Keys);
+        bool isSame = isTold && ReferenceEquals(snapshot, _decidedFor) && late.Keys.SequenceEqual(_late.Keys)
+            && fencing.SetEquals(_fencing);
+        (_late, _fencing) = (late, fencing);
+        var state = ClusterState.Of(snapshot, late.Keys) with { Fencing = fencing };
         if (!isSame)
         {
             if (await Writes.MarkDeployedAsync(snapshot, cancel) || !await Data.CatchUpAsync(planner, state, cancel))
@@ -391,7 +398,7 @@ public sealed class EngineLoop(
         if (time.GetElapsedTime(_tidied) >= _tidyPeriod)
         {
             _tidied = time.GetTimestamp();
-            await care.TidyAsync(snapshot, reading, [.. late.Keys], settings.AgentTtl, cancel);
+            await care.TidyAsync(snapshot, reading, [.. late.Keys, .. fencing], settings.AgentTtl, cancel);
             await _operations.ForgetRecoveredAsync(snapshot, cancel);
         }
     }

@@ -21,6 +21,12 @@ public sealed record EngineSettings
 
     public TimeSpan LeaseTtl => Interval * EngineLoop.LeaseIntervals;
 
+    /// <summary>
+    /// An engine notices each outage of etcd that lasts this long. A shorter one must not put a fence off. It is longer than an election,
+    /// and shorter than the time between a missed heartbeat and the fence.
+    /// </summary>
+    public TimeSpan NoticedOutage => AgentTtl * 0.3 > Interval * 3 ? AgentTtl * 0.3 : Interval * 3;
+
     public IPassWitness? Witness { get; init; }
 
     /// <summary>Null for a store without members.</summary>

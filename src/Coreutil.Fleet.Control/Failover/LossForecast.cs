@@ -37,7 +37,10 @@ internal sealed class LossForecast(RegistrySnapshot snapshot, EtcdHealth etcd)
     private Outage[] Find(string[] lost, bool isDrained, TimeSpan moveDelay)
     {
         string? noQuorum = _quorum.WhyLost(lost);
-        var forecast = new ServiceOutages(_state, lost, hasQuorum: noQuorum is null, canMove: isDrained || noQuorum is null, moveDelay);
+        var forecast = new ServiceOutages(_state, lost, hasQuorum: noQuorum is null, canMove: isDrained || noQuorum is null, moveDelay)
+        {
+            SeemsCutOff = noQuorum is not null && _quorum.HidesLoss(lost),
+        };
         var services = _services.SelectMany(forecast.Find, (units, outage) => outage with { App = units.First().App })
             .ToDictionary(outage => outage.Subject);
         var working = _services.Where(units => forecast.CopiesOf(units).Any()).ToDictionary(units => units.Key, units => units.First());

@@ -29,6 +29,9 @@ public sealed class Quorum(RegistrySnapshot snapshot, EtcdHealth etcd)
         return $"it has no quorum, because {cause}";
     }
 
+    /// <summary>True if the silent members would be a majority, so that no other machine could tell that etcd has no quorum.</summary>
+    public bool HidesLoss(IReadOnlyCollection<string> machineIds) => IsMajority(_members.Length - CountHealthy(Without(machineIds)));
+
     /// <summary>
     /// Names an ill member or a cut link if the others would have no quorum without the machine's member. It returns null for an etcd of
     /// one or two healthy members, because that has no better moment.

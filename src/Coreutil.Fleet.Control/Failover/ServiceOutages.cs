@@ -15,6 +15,9 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
 
     private readonly Board _board = new(state);
 
+    /// <inheritdoc cref="Quorum.HidesLoss"/>
+    public bool SeemsCutOff { get; init; }
+
     private ClusterState After => field ??= Forecast.Settle(state with { Machines = state.Machines.RemoveRange(lost), Move = null });
 
     private Board BoardAfter => field ??= new(After);
@@ -34,6 +37,11 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
         {
             var outages = isLost[true].Select(copy => OfLast(copy.Job, copy.Machine, service.Count()));
             return outages.OrderBy(outage => outage.Recovery).Take(1);
+        }
+
+        if (SeemsCutOff && isLost[false].All(copy => state.IsFenced(copy.Job.Name, copy.Machine)))
+        {
+            return [Outage.Lasting(service.Key, "it is fenced, and its machine would seem to be cut off", "keep three members healthy")];
         }
 
         if (service.First().Requirements.Service.HasPrimary)
@@ -92,11 +100,11 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
             return Outage.Lasting(job.Service, $"no other machine fits ({reason})", remedy);
         }
 
-        string fence = state.Machines[machineId].HasFence ? ", the fence's hold" : "";
+        var delay = moveDelay + (state.FenceWaitOf(job.Name, machineId) ?? TimeSpan.Zero);
         string data = job.Requirements.Data.Any(one => one.Place.IsLasting) ? ", without its data" : "";
         string cause = $"it moves to {DataTexts.Label(After.Jobs[job.Name].TargetMachine!, state)}{data}";
         string advice = instances == 1 ? "run a template with Instances=2" : "keep the instances healthy and apart, with Conflicts=";
-        string duration = $"about {GoDuration.Format(moveDelay)}{fence} and its start";
+        string duration = $"about {GoDuration.Format(delay)} and its start";
         return new(job.Service, Recovery.Move, duration, cause, job.Requirements.Service.IsWithdrawn ? advice : null);
     }
 

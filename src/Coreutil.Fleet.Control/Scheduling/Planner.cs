@@ -10,11 +10,12 @@ namespace Coreutil.Fleet.Scheduling;
 /// over the whole cluster.
 /// <para>
 /// That works because the rules are local. Whether a job may stay, and what the assignment of a machine says, depends on that machine, on
-/// its jobs and on its states. A machine that was in order therefore stays so until one of these changes. There are four exceptions:
+/// its jobs and on its states. A machine that was in order therefore stays so until one of these changes. There are five exceptions:
 /// </para>
 /// <list type="bullet">
 /// <item>A timer, socket or path also depends on its service, which may be on another machine or on none.</item>
 /// <item>A unit also depends on the records of the data that it names.</item>
+/// <item>Whether a unit is fenced also depends on the other machines, and on the other instances of its template.</item>
 /// <item>An absent machine depends on the time and on jobs that have left it, so each pass looks at it.</item>
 /// <item>Changes of global units and operations, and a settling registry, concern any machine. Then the planner begins anew.</item>
 /// </list>
@@ -51,6 +52,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
             Touch([user.MachineId]);
         }
 
+        _untold.UnionWith(FenceRule.FindConcerned(before, snapshot, changes.Units));
         if (before.Machines != snapshot.Machines)
         {
             _untold.UnionWith(AssignmentPlan.StandbysOf(before).Concat(AssignmentPlan.StandbysOf(snapshot)));

@@ -103,6 +103,8 @@ public static class Schedule
             { TargetMachine: { } on } when state.Drains.ContainsKey(on) => $"scheduled to Machine({on})",
             { TargetMachine: { } on } when state.Machines[on].Vitals.Stalls is [var stall, ..] =>
                 $"scheduled to Machine({on}), which is stalled: {stall}",
+            { TargetMachine: { } on } when state.IsFenced(job.Name, on) =>
+                $"scheduled to Machine({on}), where nothing speaks against it; it is fenced, so it stops if that machine is cut off",
             { TargetMachine: { } on } => $"scheduled to Machine({on}), where nothing speaks against it",
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
             _ when WhyHeld(job, state, board) is { } reason => reason,
@@ -439,9 +441,17 @@ public static class Schedule
     {
         [] => state.IsSettling ? "the registry lost its data, and a machine that runs the unit may not have registered yet" : null,
         _ when FindHolderToKeep(job, state, board) is not null => null,
-        var holders when Array.Find(holders, id => !state.Machines.ContainsKey(id)) is { } away => $"Machine({away}) does not answer, and the unit may still run there",
+        var holders when Array.Find(holders, id => !state.Machines.ContainsKey(id)) is { } away => WhyAway(job, away, state),
         var holders => $"still stopping on Machine({holders[0]})",
     };
+
+    private static string WhyAway(Job job, string machineId, ClusterState state)
+    {
+        string reason = $"Machine({machineId}) does not answer, and the unit may still run there";
+        return state.IsFenced(job.Name, machineId)
+            ? $"{reason}; it is fenced, so if fleetd was stopped there, it waits until that is back or the machine is forgotten"
+            : reason;
+    }
 
     /// <param name="isShort">Names the obstacle of only one machine.</param>
     internal static string WhyNowhere(Job job, ClusterState state, Board board, bool isShort = false)

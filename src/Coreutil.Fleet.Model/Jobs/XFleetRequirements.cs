@@ -92,6 +92,9 @@ public sealed record XFleetRequirements
     /// <summary>The unit whose data and clients this extra instance shares, or null.</summary>
     public string? StandsFor { get; init; }
 
+    /// <summary>The value of <c>Surge=</c>, or null.</summary>
+    public bool? Surge { get; init; }
+
     /// <summary>The file says that two copies may run at once. False for a global unit and for a command.</summary>
     public bool AllowsSurge { get; init; }
 
@@ -153,6 +156,7 @@ public sealed record XFleetRequirements
             Triggered = Dependents.ReadTriggered(unitName, file),
             ExtraOf = SurgeMark.Read(unitName, file),
             StandsFor = SurgeMark.ReadOriginal(unitName, file),
+            Surge = section.One(XFleetTable.Surge),
             AllowsSurge = section.One(XFleetTable.Surge) == true && !section.One(XFleetTable.Global) && !isOneshot && !application.IsJob,
             DeployTimeout = section.One(XFleetTable.DeployTimeoutSec),
             MayEnd = file.Value("Service", "Restart") is "on-failure" or "no",

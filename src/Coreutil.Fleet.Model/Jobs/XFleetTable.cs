@@ -334,7 +334,7 @@ public static class XFleetTable
     {
         Expected = "true or false",
         NeedsCoreutil = line => Flag(line.Trim('"')) != false,
-        UselessOn = unit => unit.IsGlobal || unit.IsOneTime ? "a global unit or a command" : null,
+        UselessOn = unit => unit.IsGlobal || unit.Application.IsJob ? "a global unit or a command" : null,
     });
 
     public static XFleetSetting<TimeSpan?> DeployTimeoutSec { get; } = Add<TimeSpan?>(new("DeployTimeoutSec", Seconds(1, 3600))

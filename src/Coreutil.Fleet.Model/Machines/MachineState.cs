@@ -76,8 +76,7 @@ public sealed record MachineState
 
     public string ResticAdvice => $"it lacks restic, which Backup= needs: {PackageManagers.Advise(PackageManager, "restic")}";
 
-    /// <summary>The machine stops its units when it is cut off.</summary>
-    public bool HasFence { get; init; }
+    public FenceScope Fences { get; init; }
 
     public bool CanReboot { get; init; }
 

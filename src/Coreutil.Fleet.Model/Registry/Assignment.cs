@@ -22,6 +22,12 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
     /// <summary>The units that a deployment has given a new file, and whose <see cref="ServiceSettings.TrialRoute"/> must answer.</summary>
     public ImmutableArray<string> OnTrial { get; init; } = [];
 
+    /// <summary>
+    /// The sorted names of the units that the machine stops when it is cut off. Null stands for none, or with <c>fence=true</c> for all,
+    /// because that setting must also hold under an engine that chooses no units.
+    /// </summary>
+    public ImmutableArray<string>? Fenced { get; init; }
+
     /// <summary>The data of the strict services, which wait if it has vanished.</summary>
     public ImmutableArray<RecordedCopy> Copies { get; init; } = [];
 

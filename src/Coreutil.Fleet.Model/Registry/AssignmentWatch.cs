@@ -24,12 +24,6 @@ public sealed class AssignmentWatch(IKeysApi keys, RegistryKeys paths, string ma
     private long _beatAt = time.GetTimestamp();
     private bool _isReplaced;
 
-    /// <summary>The time of the last successful heartbeat, from an earlier fleetd.</summary>
-    public long LastBeat
-    {
-        init => _beatAt = value;
-    }
-
     /// <summary>True if the store answers: the watch is connected, and this machine's heartbeats succeed.</summary>
     public bool IsLive
     {

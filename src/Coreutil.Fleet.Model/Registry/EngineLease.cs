@@ -23,13 +23,14 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
     public LeaseHolder? Holder { get; private set; }
 
     /// <summary>Reads the holder without trying to take the lease.</summary>
-    public async Task LookAsync(CancellationToken cancel) =>
-        Holder = await keys.FindAsync(paths.Lease, new(), cancel) is { } lease ? RegistryJson.ReadLease(lease.Value ?? "") : null;
+    public Task LookAsync(CancellationToken cancel) => ReadHolderAsync(new(), cancel);
 
-    /// <summary>Reads the lease. Returns true if another machine holds it and this engine must follow that one.</summary>
+    /// <summary>
+    /// Reads the lease. Returns true if another machine holds it and this engine must follow that one. Any answer shows a quorum.
+    /// </summary>
     public async Task<bool> IsOthersAsync(CancellationToken cancel)
     {
-        await LookAsync(cancel);
+        await ReadHolderAsync(new(IsQuorum: true), cancel);
         return Holder is { } holder && holder.MachineId != machineId && !IsOutdated(holder);
     }
 
@@ -84,6 +85,9 @@ public sealed class EngineLease(IKeysApi keys, RegistryKeys paths, string machin
         _index = 0;
         _unanswered = null;
     }
+
+    private async Task ReadHolderAsync(GetOptions options, CancellationToken cancel) =>
+        Holder = await keys.FindAsync(paths.Lease, options, cancel) is { } lease ? RegistryJson.ReadLease(lease.Value ?? "") : null;
 
     private bool IsOutdated(LeaseHolder holder) => holder.Version < version;
 

@@ -134,7 +134,9 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
             await keys.SetAsync(paths.LegacyState(state.UnitName), json, new(Ttl: ttl), cancel);
         }
 
-        await keys.SetAsync(paths.State(state.UnitName, state.MachineId), json, new(Ttl: ttl), cancel);
+        // The state keeps a fenced unit from starting elsewhere for as long as its fleetd is stopped.
+        bool isLasting = state.FenceWait is not null && layout == RegistryLayout.Native;
+        await keys.SetAsync(paths.State(state.UnitName, state.MachineId), json, new(Ttl: isLasting ? null : ttl), cancel);
     }
 
     public async Task RemoveStateAsync(string name, string machineId, RegistryLayout layout, CancellationToken cancel)

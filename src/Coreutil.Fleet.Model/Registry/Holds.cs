@@ -12,6 +12,7 @@ public static class Holds
     public static readonly TimeSpan Forever = TimeSpan.FromDays(36_500);
 
     /// <summary>The hold of a fleetd that ends and leaves its units running. It is long enough for an upgrade or a repair.</summary>
+    /// <remarks>Nothing would stop the fenced units of such a machine, so with this hold or a longer one they stay for ever.</remarks>
     public static readonly TimeSpan Absence = TimeSpan.FromMinutes(10);
 
     internal static string Write(TimeSpan hold) => ((long)Math.Ceiling(hold.TotalSeconds)).ToString(CultureInfo.InvariantCulture);

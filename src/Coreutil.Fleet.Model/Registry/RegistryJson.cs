@@ -37,7 +37,8 @@ public static class RegistryJson
     private const string ResticMember = "x-restic";
     private const string PathsMember = "x-lacking-paths";
     private const string PackagesMember = "x-packages";
-    private const string FenceMember = "x-fence";
+    private const string FencesMember = "x-fences";
+    private const string FenceWaitMember = "x-fence-wait";
     private const string RebootMember = "x-reboot-required";
     private const string EndpointMember = "x-endpoint";
     private const string WithdrawalMember = "x-withdrawal";
@@ -80,7 +81,7 @@ public static class RegistryJson
         json.WriteIfPresent(DiskMember, machine.Disk);
         json.WriteIfTrue(ResticMember, machine.HasRestic);
         json.WriteIfPresent(PackagesMember, machine.PackageManager);
-        json.WriteIfTrue(FenceMember, machine.HasFence);
+        json.WriteIfPresent(FencesMember, machine.Fences == FenceScope.None ? null : $"{machine.Fences}");
         if (machine.CanReboot)
         {
             json.WriteBoolean(RebootMember, machine.NeedsReboot);
@@ -153,7 +154,7 @@ public static class RegistryJson
         HasRestic = root.TryGetProperty(ResticMember, out _),
         LackingPaths = ReadNames(root, PathsMember) ?? [],
         PackageManager = Text(root, PackagesMember),
-        HasFence = root.TryGetProperty(FenceMember, out _),
+        Fences = Enum.TryParse(Text(root, FencesMember), out FenceScope scope) ? scope : FenceScope.None,
         CanReboot = root.TryGetProperty(RebootMember, out var required),
         NeedsReboot = required.ValueKind == JsonValueKind.True,
         Architecture = ForeignName.Clean(Text(root, ArchitectureMember)),
@@ -234,6 +235,7 @@ public static class RegistryJson
             json.WriteNumber(FailuresMember, state.Failures);
         }
 
+        json.WriteIfPresent(FenceWaitMember, state.FenceWait is { } wait ? Holds.Write(wait) : null);
         json.WriteIfTrue(CrashLoopMember, state.IsInCrashLoop);
         json.WriteIfTrue(CleanRestartMember, state.State.IsRestartClean);
     });
@@ -258,6 +260,7 @@ public static class RegistryJson
         CheckWarning = Text(root, CheckWarningMember),
         Container = ContainerJson.Read(root),
         Start = TroubleJson.ReadStart(root),
+        FenceWait = Text(root, FenceWaitMember) is { } wait ? Holds.Read(wait) : null,
         IsInCrashLoop = root.TryGetProperty(CrashLoopMember, out var loop) && loop.GetBoolean(),
         Failures = root.TryGetProperty(FailuresMember, out var failures) ? failures.GetInt32() : 0,
     });
@@ -369,6 +372,11 @@ public static class RegistryJson
             json.WriteStrings("onTrial", assignment.OnTrial);
         }
 
+        if (assignment.Fenced is { } fenced)
+        {
+            json.WriteStrings("fenced", fenced);
+        }
+
         if (!assignment.Preparations.IsEmpty)
         {
             json.WritePropertyName("prepare");
@@ -393,6 +401,7 @@ public static class RegistryJson
         Leaving = ReadNames(root, "leaving") ?? [],
         Finished = ReadNames(root, "finished") ?? [],
         Deployed = ReadNames(root, "deployed") ?? [],
+        Fenced = ReadNames(root, "fenced"),
         OnTrial = ReadNames(root, "onTrial") ?? [],
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
         Copies = root.TryGetProperty("copies", out var copies) ? copies.Deserialize(OperationJson.Default.RecordedCopies) : [],

@@ -256,6 +256,9 @@ public sealed record PublishedState(string UnitName, string MachineId, UnitState
     /// </summary>
     public StartResult? Start { get; init; }
 
+    /// <summary>Null unless the unit is fenced. Its machine will then have stopped it this long after its own object has expired.</summary>
+    public TimeSpan? FenceWait { get; init; }
+
     /// <summary>For a unit with repair settings: its restarts since it was last healthy for a long time.</summary>
     public int Failures { get; init; }
 

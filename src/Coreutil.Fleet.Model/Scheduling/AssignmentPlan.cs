@@ -30,6 +30,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         }
 
         string[] standbys = [.. StandbysOf(snapshot)];
+        var fence = new FenceRule(snapshot, after, board);
         var preparations = after.Preparations.ToLookup(one => one.Machine, StringComparer.Ordinal);
         var byPresence = machineIds.Order(StringComparer.Ordinal).ToLookup(snapshot.Machines.ContainsKey);
         var wanted = byPresence[true].Select(id => KeyValuePair.Create(id, OrdersOf(id)));
@@ -46,6 +47,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
                 IsStandby = standbys.Contains(id),
                 Disk = snapshot.Machines[id].Disk,
                 Reboot = after.Drains.GetValueOrDefault(id)?.Reboot is { Stage: RebootStage.Ordered } mark ? mark.Instance : null,
+                Fenced = fence.ListOn(id),
                 Preparations = [.. preparations[id]],
                 OnTrial = RouteTrials.Select(units, id, after),
                 Previews = units.Where(job => snapshot.FindPreviewOf(job) is not null)
@@ -109,6 +111,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         && (told.IsStandby, told.Epoch, told.Disk, told.Reboot) == (wanted.IsStandby, wanted.Epoch, wanted.Disk, wanted.Reboot)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
         && told.Deployed.SequenceEqual(wanted.Deployed)
+        && (told.Fenced is { } fenced && wanted.Fenced is { } next ? fenced.SequenceEqual(next) : told.Fenced == wanted.Fenced)
         && told.Units.SequenceEqual(wanted.Units) && told.Copies.SequenceEqual(wanted.Copies) && wanted.Leaving.All(told.Leaving.Contains);
 
     private static IEnumerable<RecordedCopy> CopiesOf(Job job, string machineId, DataCatalog data)

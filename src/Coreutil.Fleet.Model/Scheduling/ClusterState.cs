@@ -16,6 +16,9 @@ public sealed record ClusterState(
     /// <summary>Machines that do not answer but may come back. Their units stay assigned.</summary>
     public ImmutableHashSet<string> Late { get; init; } = [];
 
+    /// <summary>Machines that do not answer, and may not have stopped their fenced units yet.</summary>
+    public ImmutableHashSet<string> Fencing { get; init; } = [];
+
     /// <summary>True if a machine may run a unit whose state it has not published yet.</summary>
     public bool IsSettling { get; init; }
 
@@ -149,8 +152,14 @@ public sealed record ClusterState(
 
     /// <summary>Returns the machines where the unit may still run.</summary>
     public IEnumerable<string> HoldersOf(string unit) => States.TryGetValue(unit, out var states)
-        ? states.Keys.Where(id => Machines.ContainsKey(id) || Late.Contains(id))
+        ? states.Keys.Where(id => Machines.ContainsKey(id) || Late.Contains(id) || (Fencing.Contains(id) && IsFenced(unit, id)))
         : [];
+
+    /// <summary>True if the machine has published that it stops the unit when it is cut off.</summary>
+    public bool IsFenced(string unit, string machineId) => FenceWaitOf(unit, machineId) is not null;
+
+    /// <inheritdoc cref="PublishedState.FenceWait"/>
+    public TimeSpan? FenceWaitOf(string unit, string machineId) => States.GetValueOrDefault(unit)?.GetValueOrDefault(machineId)?.FenceWait;
 
     /// <summary>Returns the unit's state on the machine, or null if there is none of this file and of the present boot.</summary>
     public PublishedState? StateOf(Job job, string? machineId)

@@ -145,9 +145,10 @@ public sealed record FleetConfig
     /// <summary>How long units stay assigned to a vanished machine before they move.</summary>
     public TimeSpan EngineRescheduleGrace { get; init; }
 
-    /// <summary>If true, this machine stops its units after it had no contact to the store for <see cref="AgentTtl"/> plus <see cref="FenceMargin"/>.</summary>
+    /// <summary>If true, each unit of this machine that another one could take is fenced.</summary>
     public bool Fence { get; init; }
 
+    /// <summary>The time between the stop of a fenced unit and its kill.</summary>
     public TimeSpan FenceMargin { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>If true, a normal end leaves the units running and registered. If false, it stops them, as in upstream fleet.</summary>

@@ -80,16 +80,18 @@ public sealed class FleetMoveTests : IDisposable
     [InlineData(StoreKind.Etcd3)]
     public async Task A_fenced_machine_that_was_left_behind_stops_its_units(StoreKind store)
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 1, "--fence=true", "--fence-margin=1s");
+        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 2, "--fence=true", "--fence-margin=1s");
         string unit = await cluster.WriteUnitAsync("a.service", "[Service]\nExecStart=/bin/sleep 1000\n");
         Assert.Equal(0, (await cluster[0].FleetctlAsync("start", unit)).ExitCode);
 
         await CloseAsync(cluster.Etcd, "http://new:2379");
 
-        await cluster[0].Process.UntilAsync(async () => (await cluster[0].MainPidsAsync("a.service")).Count == 0, TimeSpan.FromSeconds(30), "the unit is not stopped");
+        await cluster[0].Process.UntilAsync(
+            async () => (await cluster.MainPidsAsync("a.service")).Count == 0, TimeSpan.FromSeconds(30), "the unit is not stopped");
 
         // A normal end would try for a minute to tell the closed registry about it.
         await cluster[0].EndAsync("KILL");
+        await cluster[1].EndAsync("KILL");
     }
 
     /// <summary>Removes a registry, and puts a key in the place of its machines, so that none can register there again.</summary>

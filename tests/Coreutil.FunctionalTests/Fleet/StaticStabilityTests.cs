@@ -131,16 +131,24 @@ public abstract class StaticStabilityTests(StoreKind store) : IDisposable
     }
 
     [Fact]
-    public async Task A_fenced_machine_stops_its_units_without_etcd_and_starts_them_with_it()
+    public async Task A_fenced_machine_stops_its_movable_units_without_etcd_and_starts_them_with_it()
     {
-        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 1, "--fence=true", "--fence-margin=1s");
+        await using var cluster = await FleetCluster.StartAsync(_directory, store, machines: 2, "--fence=true", "--fence-margin=1s");
         string unit = await cluster.WriteUnitAsync("a.service", "[Service]\nExecStart=/bin/sleep 1000\n");
-        Assert.Equal(0, (await cluster[0].FleetctlAsync("start", unit)).ExitCode);
+        string all = await cluster.WriteUnitAsync("all.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nGlobal=true\n");
+        Assert.Equal(0, (await cluster[0].FleetctlAsync("start", unit, all)).ExitCode);
+        await UntilRunningAsync("all.service", copies: 2);
+        var globals = await cluster.MainPidsAsync("all.service");
 
         await cluster.KillEtcdAsync();
-        await cluster[0].Process.UntilAsync(async () => (await cluster[0].MainPidsAsync("a.service")).Count == 0, TimeSpan.FromSeconds(30), "the unit is not stopped");
+        await UntilRunningAsync("a.service", copies: 0);
         await cluster.StartEtcdAsync();
-        await cluster.UntilUnitsAsync([$"a.service {cluster[0].Id}/127.0.0.1 active"]);
+        await UntilRunningAsync("a.service", copies: 1);
+
+        Assert.Equal(globals, await cluster.MainPidsAsync("all.service"));
+
+        Task UntilRunningAsync(string name, int copies) => cluster[0].Process.UntilAsync(
+            async () => (await cluster.MainPidsAsync(name)).Count == copies, TimeSpan.FromSeconds(30), $"{name} has not {copies} copies");
     }
 
     private async Task StartUnitsAsync(FleetCluster cluster)

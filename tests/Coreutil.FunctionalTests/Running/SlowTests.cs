@@ -50,6 +50,7 @@ internal static class SlowTests
         new(Pace.Long, typeof(PrivatePortsTests)),
         new(Pace.Long, typeof(UnattendedWorkerTests)),
         new(Pace.Long, typeof(WorkerSetupTests)),
+        new(Pace.Long, typeof(CutOffHostTests)),
         new(Pace.Long, typeof(ImportedProjectTests)),
         new(Pace.Long, typeof(ExternalEtcdTests)),
         new(Pace.Long, typeof(ServiceTests)),

@@ -48,14 +48,31 @@ internal sealed class FakeMachine : IAsyncDisposable
         Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Runs, Repairs, Retries, Id, Ttl, Time, Log);
     }
 
-    public AgentLoop NewAgent(TimeSpan? fence = null, IPortFilter? filter = null) => new(
-        Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, fence is null ? null : new(Registry, Units, Id, fence.Value), Id),
-        new(Watch, Manager, Units, Health, Publisher, Runs, new(Registry, Health, inspector: null, Id, Time, Log), Time, Log),
-        _files, Runs, Repairs, Retries,
-        new(Manager, Units, Path.Combine(_directory, "stopped")), Known, new(Id, fence), Time, Log)
+    /// <summary>Returns the fence of a machine with <c>fence=true</c>. Without a time it is that of a default machine.</summary>
+    public UnitFence NewFence(TimeSpan? stopAfter = null)
+    {
+        var settings = new FenceSettings(stopAfter ?? Ttl, TimeSpan.FromSeconds(10), IsForAll: stopAfter is not null);
+        return new(Watch, new(PathOf("fence"), "boot"), settings, Time, Log);
+    }
+
+    public AgentLoop NewAgent(UnitFence? fence = null, IPortFilter? filter = null) => new(
+        Registry, Watch, Manager, Units, Publisher, new(Registry, Publisher, Id), NewStops(), _files, Runs, Repairs, Retries,
+        new(Manager, Units, Path.Combine(_directory, "stopped")), Known, fence ?? NewFence(), Id, Time, Log)
     {
         Filter = filter,
     };
+
+    /// <summary>Guards the units of a fence until the end of the test. It kills nothing, and reaches no member.</summary>
+    public void Guard(UnitFence fence)
+    {
+        var guard = new FenceGuard(fence, Watch, Manager, Units, NewStops(), Id, Time, Log)
+        {
+            KillAsync = (_, _) => Task.CompletedTask,
+            LacksQuorumAsync = _ => Task.FromResult(false),
+            NoticedOutage = Ttl,
+        };
+        Run(guard.StopWhenDueAsync);
+    }
 
     /// <summary>agent_ttl.</summary>
     public static TimeSpan Ttl { get; } = TimeSpan.FromSeconds(30);
@@ -168,4 +185,7 @@ internal sealed class FakeMachine : IAsyncDisposable
         await Manager.LoadAsync(name, text, CancellationToken.None);
         return Units.Add(name, text);
     }
+
+    private UnitStops NewStops() =>
+        new(Watch, Manager, Units, Health, Publisher, Runs, new(Registry, Health, inspector: null, Id, Time, Log), Time, Log);
 }

@@ -192,7 +192,7 @@ public sealed class FleetServerTests : IAsyncLifetime
         {
             var daemon = await FleetDaemon.StartAsync(config, _machine.Manager, _ => Task.CompletedTask, _machine.Log, TimeProvider.System, Cancel);
             await UntilPublishedAsync();
-            await Eventually.IsTrueAsync(() => Hold == (hasFence ? "115" : null), "the value of the last fleetd stays");
+            await Eventually.IsTrueAsync(() => Hold == (hasFence ? "15" : null), "the value of the last fleetd stays");
             await daemon.DisposeAsync();
             Assert.Equal((hold, true), (Hold, _machine.Manager.IsActive(Unit)));
         }
@@ -229,20 +229,6 @@ public sealed class FleetServerTests : IAsyncLifetime
         down.SetResult();
         await leaving.Soon();
         Assert.Null(Object);
-    }
-
-    // The clock stands still during the end, so a single retry would make it hang.
-    [Fact]
-    public async Task A_fleetd_that_was_fenced_before_the_signal_ends_at_once()
-    {
-        var server = FleetServer.Start(Config with { Fence = true }, _machine.Manager, _machine.Log, _machine.Time);
-        await UntilPublishedAsync(isStepped: true);
-        _machine.Keys.GoAway();
-        await StepUntilAsync(() => !_machine.Manager.IsActive(Unit));
-
-        await server.StopAsync(LeaveMode.Keep).Soon();
-
-        Assert.Contains("Unload a.service", _machine.Manager.Calls);
     }
 
     [Fact]

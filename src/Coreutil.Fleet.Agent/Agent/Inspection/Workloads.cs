@@ -40,6 +40,20 @@ public sealed class Workloads(IUnitManager manager, LocalUnits units, MachineCon
         }
     }
 
+    /// <summary>Kills the processes of a unit, and its container, which may be outside the unit.</summary>
+    public async Task KillAsync(string name, CancellationToken cancel)
+    {
+        foreach (int pid in await manager.ReadProcessesAsync(name, cancel))
+        {
+            _ = LibC.Kill(pid, LibC.SignalKill);
+        }
+
+        if (units.Current.GetValueOrDefault(name)?.Container is { } named && await containers.FindRunningAsync(named, cancel) is { } running)
+        {
+            await new EngineClient(running.Engine, containers.ClientOf(running.Engine)).RunAsync(["kill", running.Id], cancel);
+        }
+    }
+
     /// <summary>
     /// True if the unit was stopped or has finished. A service that has failed, and any unit that waits for its restart, have not.
     /// </summary>

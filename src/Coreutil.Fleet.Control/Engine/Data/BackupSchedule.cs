@@ -54,11 +54,6 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
             record = record with { OwedSince = now };
         }
 
-        if (state.Machines.GetValueOrDefault(job.TargetMachine ?? "") is { } machine)
-        {
-            record = record with { FencedMachine = machine.HasFence ? machine.Id : null };
-        }
-
         record = record with { Run = FindDueRun(job, record) };
         return record == stored ? null : record;
     }

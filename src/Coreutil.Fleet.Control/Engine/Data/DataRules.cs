@@ -96,14 +96,13 @@ internal sealed class DataRules(ClusterState state)
         return $"the data of {job.Name} is on {Label(home)}, and {DataTexts.WhyAbsent(home)}: bring it back, or {advice}";
     }
 
-    /// <summary>A machine that is only cut off goes on with its copy, unless it has a fence. A user vouches for a forgotten one.</summary>
+    /// <summary>A machine that is only cut off goes on with its copy. A user vouches for a forgotten one.</summary>
     public string? WhyMayStillRun(DataRequest request, string machineId)
     {
-        bool isFenced = state.Backups.GetValueOrDefault(request.Unit)?.FencedMachine == machineId;
         bool isForgotten = !state.Machines.ContainsKey(machineId) && state.Hosts.GetValueOrDefault(machineId) is { IsForgotten: true };
-        return state.HasAgent(machineId) || isFenced || isForgotten || request.IsForced
+        return state.HasAgent(machineId) || isForgotten || request.IsForced
             ? null
-            : $"{Label(machineId)} does not answer and has no fence, so {request.Unit} may still run there: switch it off, and add --force";
+            : $"{Label(machineId)} does not answer, so {request.Unit} may still run there: switch it off, and add --force";
     }
 
     public string? WhyNoReader(DataRequest request, string machineId)

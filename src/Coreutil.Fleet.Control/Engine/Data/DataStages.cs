@@ -146,15 +146,13 @@ internal sealed class DataStages(DataRun run, ClusterState state)
             return hasStopped ? _success : new DataVerdict.Wait($"the units have not stopped on {_rules.Label(machineId)} yet", _longWait);
         }
 
-        if (_rules.WhyMayStillRun(run.Request, machineId) is { } unfenced)
+        if (_rules.WhyMayStillRun(run.Request, machineId) is { } doubt)
         {
-            return Fail(unfenced);
+            return Fail(doubt);
         }
 
         string warning = $"{_rules.Label(machineId)} does not answer, so it has not confirmed the stop of its units";
-        return state.Late.Contains(machineId) && !run.Request.IsForced
-            ? new DataVerdict.Wait($"the fence of {_rules.Label(machineId)} may not have stopped its units yet", _longWait)
-            : new DataVerdict.End(new() { Warnings = [warning] });
+        return new DataVerdict.End(new() { Warnings = [warning] });
     }
 
     private DataVerdict JudgeTask()

@@ -49,9 +49,6 @@ public sealed record BackupRecord(string Unit, int Revision = 0)
     /// <summary>The warnings of the last backup.</summary>
     public string[] Warnings { get => field ?? []; init; }
 
-    /// <summary>The machine of the data, if it has a fence. A silent machine can no longer say so.</summary>
-    public string? FencedMachine { get; init; }
-
     public DataRun? Run { get; init; }
 
     /// <summary>The last runs, so that a client finds its result although the next run has begun.</summary>

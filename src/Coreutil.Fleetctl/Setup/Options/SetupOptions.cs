@@ -19,7 +19,7 @@ public sealed class SetupOptions
     };
 
     public Option<bool> Fence { get; } =
-        new("--fence") { Description = "stop this machine's units while it is cut off from the cluster; =false ends that" };
+        new("--fence") { Description = "fence each unit that can move, also one with Port=; =false ends that" };
 
     public Option<bool> Rolling { get; } =
         new("--rolling") { Description = "take turns with other members, and wait for the cluster's health" };

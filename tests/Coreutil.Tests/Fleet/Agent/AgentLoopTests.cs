@@ -16,11 +16,13 @@ public sealed class AgentLoopTests : IAsyncDisposable
     [Fact]
     public async Task A_machine_is_fenced_at_every_loss_of_the_store_and_restarts_its_units_at_every_return()
     {
-        Start(fence: 3 * _second);
+        var fence = _machine.NewFence(3.5 * _second);
+        Start(fence);
         await _machine.AssignAsync(("a.service", TargetState.Launched), ("b.service", TargetState.Loaded));
 
         for (int outage = 1; outage <= 2; outage++)
         {
+            fence.OnBeat(_machine.Time.GetTimestamp());
             _machine.Watch.OnBeat(_machine.Time.GetTimestamp());
             _machine.FollowEngine(RegistryLayout.Native);
             await UntilActiveAsync("a.service", $"the unit does not run before outage {outage}");
@@ -36,7 +38,7 @@ public sealed class AgentLoopTests : IAsyncDisposable
             await _machine.Time.PassAsync(_second);
             await _machine.Time.UntilAwaitedAsync(_second);
             Assert.False(_machine.Manager.IsActive("a.service"), $"outage {outage}: not stopped");
-            Assert.Equal(outage, _machine.Log.Count("stopping this machine's units"));
+            Assert.Equal(outage, _machine.Log.Count("stopping the fenced units"));
             await _machine.RecoverAsync();
         }
 
@@ -47,7 +49,7 @@ public sealed class AgentLoopTests : IAsyncDisposable
     [Fact]
     public async Task A_stop_that_fails_during_a_fence_is_repeated()
     {
-        Start(fence: _second);
+        Start(_machine.NewFence(_second));
         await _machine.AssignAsync(("a.service", TargetState.Launched));
         await UntilActiveAsync("a.service", "the unit does not run");
         _machine.Manager.Failures["Stop a.service"] = "busy";
@@ -63,7 +65,7 @@ public sealed class AgentLoopTests : IAsyncDisposable
         await _machine.Time.PassAsync(_second);
 
         await Eventually.IsTrueAsync(() => !_machine.Manager.IsActive("a.service"), "the unit is never stopped");
-        Assert.Equal(1, _machine.Log.Count("stopping this machine's units"));
+        Assert.Equal(1, _machine.Log.Count("stopping the fenced units"));
     }
 
     [Fact]
@@ -419,13 +421,14 @@ public sealed class AgentLoopTests : IAsyncDisposable
         Assert.Equal(["Unload a.service", "Unload b.service", "Reload"], _machine.Manager.Calls.TakeLast(3));
     }
 
-    private AgentLoop Start(TimeSpan? fence = null)
+    private AgentLoop Start(UnitFence? fence = null)
     {
         _machine.FollowEngine(RegistryLayout.Native);
         _machine.Run(_machine.Watch.RunAsync);
+        fence ??= _machine.NewFence();
         var agent = _machine.NewAgent(fence);
         _machine.Run(agent.RunAsync);
-        _machine.Run(agent.GuardAsync);
+        _machine.Guard(fence);
         return agent;
     }
 

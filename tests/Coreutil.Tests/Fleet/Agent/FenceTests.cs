@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Agent;
-using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
@@ -7,20 +7,12 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Tests.Fleet.Agent;
 
-// With a fence, a unit starts on another machine only after it has stopped here. The engine must know how long the stop takes. The machine must know since when
-// it is cut off.
+// A fenced unit starts on another machine only after it has stopped here, so the machine must know since when it is cut off.
 public sealed class FenceTests : IAsyncDisposable
 {
     private readonly FakeMachine _machine = new();
-    private readonly string _file = Path.GetTempFileName();
 
-    private string? Hold => _machine.Keys[_machine.Layout.MachineHold(FakeMachine.Id)];
-
-    public ValueTask DisposeAsync()
-    {
-        File.Delete(_file);
-        return _machine.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _machine.DisposeAsync();
 
     // systemd.service(5): the timeout applies to each stop command, and to the end of the processes.
     [Theory]
@@ -55,46 +47,50 @@ public sealed class FenceTests : IAsyncDisposable
         Assert.Equal(TimeSpan.Zero, StopTime.LongestOf(((UnitFileResult.Parsed)UnitFileParser.Parse("[Timer]\nOnCalendar=daily\n")).File));
 
     [Fact]
-    public async Task The_engine_learns_of_a_longer_stop_before_the_unit_starts()
+    public void The_fence_is_kept_for_the_next_fleetd_of_the_same_boot()
     {
-        var promise = new FencePromise(_machine.Registry, _machine.Units, FakeMachine.Id, TimeSpan.FromSeconds(10));
-        await promise.RenewAsync(CancellationToken.None);
-        Assert.Equal("115", Hold);
-        await promise.CoverAsync(TimeSpan.FromSeconds(5), CancellationToken.None);
-        Assert.Equal("115", Hold);
-        await promise.CoverAsync(TimeSpan.FromSeconds(300), CancellationToken.None);
-        Assert.Equal("325", Hold);
-        await promise.CoverAsync(TimeSpan.FromSeconds(100), CancellationToken.None);
-        Assert.Equal("325", Hold);
-        await promise.CoverAsync(Holds.Forever, CancellationToken.None);
-        Assert.Equal("3153600000", Hold);
-    }
+        Fence("a.service");
+        _machine.Time.Advance(TimeSpan.FromSeconds(3));
 
-    // The store may have lost the promise together with the machine.
-    [Fact]
-    public async Task A_machine_that_is_registered_anew_promises_enough_for_the_units_that_it_runs()
-    {
-        var promise = new FencePromise(_machine.Registry, _machine.Units, FakeMachine.Id, TimeSpan.FromSeconds(10));
-        _machine.Units.Set("a.service", _machine.Units.Recognise("a.service", "[Service]\nExecStart=/bin/x\nTimeoutStopSec=300\n"));
-        for (int registration = 0; registration < 2; registration++)
-        {
-            await promise.RenewAsync(CancellationToken.None);
-            Assert.Equal("325", Hold);
-            _machine.Keys.Expire(_machine.Layout.MachineHold(FakeMachine.Id));
-        }
-
-        await promise.CoverAsync(TimeSpan.FromSeconds(300), CancellationToken.None);
-        Assert.Null(Hold); // what was promised is not written again
+        Assert.True(_machine.NewFence(TimeSpan.FromSeconds(3)).Bars("a.service"));
+        Assert.Null(new FenceRecord(_machine.PathOf("fence"), "another boot").Read());
     }
 
     [Fact]
-    public void The_last_heartbeat_is_kept_for_the_next_fleetd_of_the_same_boot()
+    public void A_unit_that_leaves_stays_fenced_until_it_is_gone()
     {
-        Assert.Null(new BeatRecord(_file, "one").Read());
-        new BeatRecord(_file, "one").Write(42);
+        var fence = Fence("a.service", "b.service");
+        var local = new Dictionary<string, LocalUnit> { ["a.service"] = new("", IsLaunched: true) };
 
-        Assert.Equal(42, new BeatRecord(_file, "one").Read());
-        Assert.Null(new BeatRecord(_file, "two").Read());
+        fence.Follow(new(IsStandby: false, []), local);
+
+        Assert.Equal(["a.service"], fence.Units);
+    }
+
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public void An_outage_puts_the_fence_off_only_before_its_time(int seconds, bool isDue)
+    {
+        var fence = Fence("a.service");
+        _machine.Time.Advance(TimeSpan.FromSeconds(seconds));
+
+        fence.OnOutage(_machine.Time.GetTimestamp());
+        _machine.Time.Advance(TimeSpan.FromSeconds(2));
+
+        Assert.Equal(isDue, fence.IsStopDue);
+    }
+
+    [Fact]
+    public void Under_an_engine_that_chooses_no_units_the_setting_fences_all_and_through_each_outage()
+    {
+        var fence = Fence("a.service");
+        Assert.True(fence.CanOutlastOutage);
+
+        fence.Follow(new(IsStandby: false, [new("b.service", "", TargetState.Launched)]), _machine.Units.Current);
+
+        Assert.Equal(["b.service"], fence.Units);
+        Assert.False(fence.CanOutlastOutage);
     }
 
     // This fleetd was started while the machine was cut off, so it never registered.
@@ -103,8 +99,9 @@ public sealed class FenceTests : IAsyncDisposable
     {
         await _machine.Manager.LoadAsync("a.service", FakeMachine.Text, CancellationToken.None);
         await _machine.Manager.StartAsync("a.service", CancellationToken.None);
-        _machine.Run(_machine.NewAgent(TimeSpan.FromSeconds(3)).GuardAsync);
-        for (int second = 0; second < 3; second++)
+        Fence("a.service");
+        _machine.Guard(_machine.NewFence(TimeSpan.FromSeconds(3)));
+        for (int second = 0; second < 2; second++)
         {
             await _machine.Time.PassAsync(TimeSpan.FromSeconds(1));
             Assert.True(_machine.Manager.IsActive("a.service"));
@@ -127,9 +124,10 @@ public sealed class FenceTests : IAsyncDisposable
         var timeout = new TaskCompletionSource();
         _machine.Manager.Pauses["ReadEnd"] = timeout.Task;
         _machine.Manager.Failures["ReadEnd"] = "timeout";
+        var fence = Fence("a.service", "migrate.service", "unreadable.service");
         _machine.Time.Advance(TimeSpan.FromSeconds(4));
 
-        _machine.Run(_machine.NewAgent(TimeSpan.FromSeconds(3)).GuardAsync);
+        _machine.Guard(fence);
 
         await Eventually.IsTrueAsync(() => _machine.Units.Current["a.service"] is { IsLaunched: false }, "the unit is not stopped");
         timeout.SetResult();
@@ -149,7 +147,7 @@ public sealed class FenceTests : IAsyncDisposable
     {
         await _machine.Manager.LoadAsync("a.service", FakeMachine.Text, CancellationToken.None);
         await _machine.Manager.StartAsync("a.service", CancellationToken.None);
-        _machine.Run(_machine.NewAgent().GuardAsync);
+        _machine.Guard(_machine.NewFence());
         _machine.Watch.OnBeatLost();
         await _machine.Time.PassAsync(TimeSpan.FromSeconds(1));
         await _machine.Time.UntilAwaitedAsync(TimeSpan.FromSeconds(1));
@@ -159,5 +157,13 @@ public sealed class FenceTests : IAsyncDisposable
         _machine.Time.Advance(TimeSpan.FromSeconds(1));
         await Eventually.IsTrueAsync(() => !_machine.Manager.IsActive("a.service"), "the unit is not stopped");
         Assert.Equal(1, _machine.Log.Count("has taken this one's place"));
+    }
+
+    /// <summary>Returns a fence that stops these units after three seconds.</summary>
+    private UnitFence Fence(params string[] names)
+    {
+        var fence = _machine.NewFence(TimeSpan.FromSeconds(3));
+        fence.Follow(new(IsStandby: false, []) { Fenced = [.. names] }, _machine.Units.Current);
+        return fence;
     }
 }

@@ -57,6 +57,7 @@ public sealed class UnitRetriesTests : IAsyncLifetime
     [InlineData(60, true)]
     public async Task A_machine_past_its_fence_retries_nothing(int fenceSeconds, bool starts)
     {
+        var fence = _machine.NewFence(TimeSpan.FromSeconds(fenceSeconds));
         await _machine.AssignAsync((Unit, TargetState.Launched));
         await ObserveAsync();
         _machine.Time.Advance(TimeSpan.FromSeconds(10));
@@ -65,7 +66,7 @@ public sealed class UnitRetriesTests : IAsyncLifetime
         _machine.Run(_machine.Watch.RunAsync);
         await Eventually.IsTrueAsync(() => _machine.Watch.Orders is Orders.Assigned, "no orders arrive");
 
-        _machine.Run(_machine.NewAgent(TimeSpan.FromSeconds(fenceSeconds)).RunAsync);
+        _machine.Run(_machine.NewAgent(fence).RunAsync);
         await _machine.Time.UntilAwaitedAsync(TimeSpan.FromSeconds(5));
 
         Assert.Equal(starts, _machine.Manager.IsActive(Unit));

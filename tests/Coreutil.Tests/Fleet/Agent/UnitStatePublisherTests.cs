@@ -308,19 +308,18 @@ public sealed class UnitStatePublisherTests : IAsyncLifetime
     public async Task With_a_fence_a_state_in_the_layout_of_upstream_outlasts_the_hold_of_its_machine()
     {
         var m = _machine;
-        var promise = new FencePromise(m.Registry, m.Units, FakeMachine.Id, TimeSpan.FromSeconds(10));
+        var wait = TimeSpan.FromSeconds(15);
         var publisher = new UnitStatePublisher(
             m.Registry, m.Watch, m.Manager, m.Units, m.Containers, m.Health, m.Runs, m.Repairs, m.Retries, FakeMachine.Id,
             FakeMachine.Ttl, m.Time, m.Log)
         {
-            Promise = promise,
+            FenceWaitOf = _ => wait,
         };
         m.FollowEngine(RegistryLayout.Original);
-        await promise.RenewAsync(CancellationToken.None);
         await publisher.PublishAsync(CancellationToken.None);
 
         // The machine is cut off just before the state is due again.
-        m.Time.Advance(RegistryLayout.Original.StatePeriod(FakeMachine.Ttl) + FakeMachine.Ttl + promise.Hold);
+        m.Time.Advance(RegistryLayout.Original.StatePeriod(FakeMachine.Ttl) + FakeMachine.Ttl + wait);
 
         Assert.NotNull(State);
     }

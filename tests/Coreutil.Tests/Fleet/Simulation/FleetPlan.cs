@@ -11,6 +11,9 @@ internal sealed record FleetPlan(int Seed, int Machines, int Units, bool HasFenc
     /// <summary>The user also deploys, drains and rebalances.</summary>
     public bool HasOperations { get; init; }
 
+    /// <summary>The units with odd numbers count as deployed.</summary>
+    public bool HasDeployedUnits { get; init; }
+
     /// <summary>The load of a unit takes up to 90 seconds, so an agent's orders grow old while it carries them out.</summary>
     public bool HasSlowLoads { get; init; }
 
@@ -30,6 +33,7 @@ internal sealed record FleetPlan(int Seed, int Machines, int Units, bool HasFenc
         return new(seed, machines, units, random.Chance(50), random.Chance(70), TimeSpan.FromMinutes(random.Next(5, 30)), mistake)
         {
             LosesStore = random.Chance(25),
+            HasDeployedUnits = seed % 5 != 0,
             HasSlowLoads = seed % 3 == 1,
             StartDelay = TimeSpan.FromSeconds(seed % 7 == 5 ? 4 : 0),
             HasLateWrites = seed % 2 == 0,

@@ -197,9 +197,17 @@ internal sealed class FleetWorld
             MarkUnwanted(unit);
         }
 
+        Finish(_user.MarkDeployedAsync(IsDeployed(unit) ? [unit] : [], CancellationToken.None));
         Finish(_user.CreateJobAsync(unit, new(UnitText.HashOf(text), text), target, CancellationToken.None));
         _wanted[unit] = (text, target);
     }
+
+    private bool IsDeployed(string unit) => _plan.HasDeployedUnits && unit[1] % 2 == 1;
+
+    private bool NeedsFence(string unit) => _plan.HasFence || IsDeployed(unit);
+
+    private bool IsFenced(string unit, string machineId) =>
+        _store[_paths.State(unit, machineId)] is { } text && RegistryJson.ReadState(unit, machineId, text) is { FenceWait: not null };
 
     /// <summary>Changes the role of a machine. Units that demand the old role have to leave.</summary>
     private void SetRole(SimulatedMachine machine, string role)
@@ -433,12 +441,17 @@ internal sealed class FleetWorld
             {
                 return $"{copies.Length} copies of {unit} run, {(wanted.Text is null ? "and it was destroyed" : $"and the user wants it {wanted.Target}")}";
             }
+
+            if (NeedsFence(unit) && _machines.Find(machine => machine.Host.IsRunning(unit)) is { } host && !IsFenced(unit, host.Id))
+            {
+                return $"{unit} is not fenced on {host.Id}";
+            }
         }
 
         return null;
     }
 
-    /// <summary>Called before a unit is stopped. Without a fence, only the user or the shutdown of its machine may cause this.</summary>
+    /// <summary>Called before a unit is stopped. Only its fence, the user or the shutdown of its machine may cause this.</summary>
     private void OnStop(SimulatedMachine machine, string unit)
     {
         Note($"{machine.Id} stops {unit}");
@@ -446,7 +459,7 @@ internal sealed class FleetWorld
         bool isWanted = _wanted.TryGetValue(unit, out var wanted) && wanted.Target == TargetState.Launched;
         bool isExcused = _excused.Contains((machine.Id, unit)) || _unwanted.Contains((machine.Id, unit));
         bool isSecondCopy = _forgotten.ExcuseStop(machine.Id, unit);
-        if (!isWanted || _plan.HasFence || _plan.HasOperations || isPurge || isExcused)
+        if (!isWanted || _plan.HasOperations || isPurge || isExcused)
         {
             return;
         }
@@ -470,7 +483,7 @@ internal sealed class FleetWorld
             bool isThere = _store[_paths.MachineObject(machine.Id)] is not null;
             machine.Absence = isThere ? TimeSpan.Zero : IsStoreUp ? machine.Absence + passed : machine.Absence;
             machine.IsForgotten &= !isThere;
-            bool isExcused = (machine.IsForgotten || !_plan.HasFence) && !isThere && IsStoreUp && _time.Now - _storeSince >= _ttl && machine.Absence >= Holds.Read(_store[_paths.MachineHold(machine.Id)] ?? "0");
+            bool isGivenUp = !isThere && IsStoreUp && _time.Now - _storeSince >= _ttl && machine.Absence >= Holds.Read(_store[_paths.MachineHold(machine.Id)] ?? "0");
             foreach (var (unit, text) in machine.Host.Running)
             {
                 if (_lateStarts.Remove((machine.Id, unit), out var late) && late.Text == text && _time.Now <= late.Deadline)
@@ -483,7 +496,12 @@ internal sealed class FleetWorld
                     After(TimeSpan.Zero, () => CutAndDismiss(machine));
                 }
 
-                if (isExcused)
+                if (NeedsFence(unit) && machine.Fleetd?.Fence.Bars(unit) == true)
+                {
+                    _unwanted.Add((machine.Id, unit));
+                }
+
+                if (isGivenUp && (machine.IsForgotten || !IsFenced(unit, machine.Id)))
                 {
                     _excused.Add((machine.Id, unit));
                 }

@@ -27,9 +27,9 @@ internal sealed class ScriptedFleet : IDisposable
     private readonly List<SimulatedMachine> _machines = [];
     private bool _hasChanged;
 
-    public ScriptedFleet(bool hasFence = false)
+    public ScriptedFleet(bool hasFence = false, bool leavesRunning = false)
     {
-        var plan = new FleetPlan(Seed: 1, Machines: 3, Units: 0, hasFence, LeavesRunning: false, TimeSpan.Zero, Mistake.None);
+        var plan = new FleetPlan(Seed: 1, Machines: 3, Units: 0, hasFence, leavesRunning, TimeSpan.Zero, Mistake.None);
         var random = new SeededRandom(1);
         Vault = new(_time) { WasUsed = disk => Data.Uses.Any(use => (use.Machine, use.Data) == disk) };
         _thread.Run(() =>

@@ -262,6 +262,16 @@ internal sealed class SimulatedHost(SteppedTime time, SeededRandom random, bool 
         }
     }
 
+    public async Task KillAsync(string name, CancellationToken cancel)
+    {
+        await WorkAsync(cancel);
+        if (Find(name) is { Phase: UnitPhase.Stopping } unit)
+        {
+            FinishStop(unit);
+            Change();
+        }
+    }
+
     public Task<ImmutableDictionary<string, UnitState>> ReadStatesAsync(ImmutableArray<string> names, CancellationToken cancel) =>
         Task.FromResult(names.ToImmutableDictionary(name => name, name => Find(name) is { } unit ? StateOf(unit) : UnitState.NotFound));
 

@@ -34,6 +34,9 @@ internal sealed class SimulatedLink(FakeKeys store, RegistryKeys paths, string m
 
     public bool IsCut => !_open.Task.IsCompleted;
 
+    /// <summary>The members answer this machine, and have no leader.</summary>
+    public bool SeesOutage => !IsCut && store.Failure is not null;
+
     /// <summary>The longest time for which an open watch has been missing an event, because its member is frozen.</summary>
     public TimeSpan Blindness => _heldSince.Count == 0 ? TimeSpan.Zero : time.Now - _heldSince.Min();
 

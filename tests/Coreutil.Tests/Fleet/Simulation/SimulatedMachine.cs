@@ -107,8 +107,8 @@ internal sealed class SimulatedMachine
 
     public bool HasFleetd => _fleetd is not null;
 
-    /// <summary>True while fleetd stops all units because its last heartbeat is too old.</summary>
-    public bool IsFenced => _fleetd is { Agent.IsCutOff: true };
+    /// <summary>True while fleetd stops its fenced units because its last heartbeat is too old.</summary>
+    public bool IsFenced => _fleetd is { Fence.IsStopDue: true };
 
     /// <summary>True while fleetd is stopping.</summary>
     public bool IsLeaving { get; private set; }
@@ -145,7 +145,7 @@ internal sealed class SimulatedMachine
             IsNative = true,
             Instance = boot,
             Disk = Disk,
-            HasFence = _config.Fence,
+            Fences = _config.Fence ? FenceScope.Movable : FenceScope.Deployed,
             Version = FleetVersion.Current,
             CoreutilVersion = Release,
             SecretKeyId = Key?.Id,
@@ -161,6 +161,8 @@ internal sealed class SimulatedMachine
                 Etcd = Etcd,
                 Random = _random,
                 Check = Host.Check,
+                KillAsync = Host.KillAsync,
+                LacksQuorumAsync = _ => Task.FromResult(Link.SeesOutage),
                 SecretKeys = Key is null ? null : new(Key),
                 Fetch = Downloads.ProvideAsync,
                 Witness = new FullPass(),

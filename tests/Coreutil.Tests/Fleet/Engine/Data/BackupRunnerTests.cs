@@ -74,14 +74,6 @@ public sealed class BackupRunnerTests
     }
 
     [Fact]
-    public void A_fence_that_was_switched_off_no_longer_counts()
-    {
-        _fleet.Keep(new("db.service") { FencedMachine = "m2" });
-
-        Assert.Null(Assert.Single(ListChanges()).FencedMachine);
-    }
-
-    [Fact]
     public async Task A_restore_fails_if_its_unit_is_not_up_in_five_minutes()
     {
         _fleet.Begin(new("1", DataRunKind.Restore, "db.service"), at: DataAction.Start);
@@ -190,13 +182,13 @@ public sealed class BackupRunnerTests
     }
 
     [Fact]
-    public void A_unit_on_a_silent_machine_keeps_its_fence_and_holds_no_other_backup_up()
+    public void A_unit_on_a_silent_machine_holds_no_other_backup_up()
     {
         _fleet.Add("mail", Service("Backup=vault", "mail"), on: "m3");
-        _fleet.Keep(new("db.service") { FencedMachine = "m2", OwedSince = _fleet.Now.AddHours(-1) });
+        _fleet.Keep(new("db.service") { OwedSince = _fleet.Now.AddHours(-1) });
         _fleet.Lose("m2");
 
-        Assert.True(ListChanges() is [{ FencedMachine: "m2", Run: null }, { Unit: "mail.service", Run: not null }]);
+        Assert.True(ListChanges() is [{ Unit: "db.service", Run: null }, { Unit: "mail.service", Run: not null }]);
     }
 
     private BackupRecord[] ListChanges() => new BackupSchedule(_fleet.State, _ => null, _fleet.Now).ListChanges();

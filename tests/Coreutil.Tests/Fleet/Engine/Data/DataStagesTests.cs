@@ -147,14 +147,13 @@ public sealed class DataStagesTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Only_a_forced_restore_does_not_wait_for_the_fence_of_a_late_machine(bool isForced)
+    public void Only_a_forced_restore_goes_on_without_a_late_machine(bool isForced)
     {
         var record = _fleet.Begin(_move with { Kind = DataRunKind.Restore, IsForced = isForced }, at: DataAction.Stop);
-        _fleet.Keep(record with { FencedMachine = "m2" });
 
         _fleet.Lose("m2");
 
-        Assert.Equal(isForced, Judge(record) is DataVerdict.End);
+        Assert.Equal(isForced, ResultOf(record).Error is null);
     }
 
     [Fact]
@@ -251,15 +250,6 @@ public sealed class DataStagesTests
 
         Assert.Equal(["db.service", "reader.service"], TaskOf(record)!.Units);
         Assert.IsType<DataVerdict.Wait>(Judge(record));
-    }
-
-    [Fact]
-    public void A_restore_fails_if_the_old_machine_falls_silent_without_a_fence()
-    {
-        var record = _fleet.Begin(_move with { Kind = DataRunKind.Restore }, at: DataAction.Stop);
-        _fleet.Lose("m2");
-
-        Assert.Matches("has no fence", ResultOf(record).Error);
     }
 
     [Fact]

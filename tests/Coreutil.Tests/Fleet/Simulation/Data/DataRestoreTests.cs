@@ -78,7 +78,7 @@ public sealed class DataRestoreTests
         Assert.Equal("", fleet.Running);
         fleet.Fails("data move db m3", "fleetctl data restore --force db.service");
         Says("fleetctl data restore --force db.service", fleet.Why("db"));
-        fleet.Fails("data restore db", "has no fence");
+        fleet.Fails("data restore db", "may still run there");
         Says("m2 does not answer, so it has not confirmed the stop", fleet.Type("data restore db --force"));
         fleet.BringSecondBack();
 
@@ -88,12 +88,13 @@ public sealed class DataRestoreTests
     }
 
     [Fact]
-    public void A_fence_takes_the_place_of_force()
+    public void The_setting_fence_stops_no_strict_unit_so_its_restore_needs_force()
     {
         using var fleet = BackupFleet.Start(hasFence: true);
         fleet.Do(() => fleet.Machines[1].Link.Cut());
-        fleet.Type("data restore db --to m3");
-        Assert.Equal("db/m3/db", fleet.Running);
+        fleet.Pass(90);
+        fleet.Fails("data restore db --to m3", "may still run there");
+        Assert.Equal("db/m2/db", fleet.Running);
     }
 
     [Fact]
@@ -148,18 +149,6 @@ public sealed class DataRestoreTests
 
         fleet.Type(deploy, "data restore --app shop store --from db");
         Assert.Equal(1, fleet.Vault.Disks[("m2", BackupFleet.Directory)]);
-    }
-
-    [Fact]
-    public void A_fence_counts_only_for_the_machine_and_the_unit_that_had_it()
-    {
-        using var fleet = BackupFleet.Start(hasFence: true);
-        var rules = new DataRules(ClusterState.Of(fleet.Registry with { Machines = fleet.Registry.Machines.Clear() }));
-        var restore = new DataRequest("1", DataRunKind.Restore, "db.service");
-
-        Assert.Null(rules.WhyMayStillRun(restore, "m2"));
-        Assert.Matches("has no fence", rules.WhyMayStillRun(restore, "m3"));
-        Assert.Matches("has no fence", rules.WhyMayStillRun(restore with { Unit = "other.service" }, "m2"));
     }
 
     [Theory]

@@ -58,7 +58,7 @@ public sealed class LostUnitsTests : IDisposable
         _fleet.LoseSecond();
 
         _fleet.Fails("data restore --lost --force", "fleetctl data restore --lost --force m2");
-        _fleet.Fails("data restore --lost m2", "has no fence");
+        _fleet.Fails("data restore --lost m2", "may still run there");
 
         Assert.Empty(Installed);
     }

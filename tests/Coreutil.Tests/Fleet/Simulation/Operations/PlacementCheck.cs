@@ -8,7 +8,7 @@ internal sealed class PlacementCheck(SimulatedCluster cluster)
     private readonly Dictionary<string, TimeSpan> _absentSince = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _homes = new(StringComparer.Ordinal);
 
-    // Copies on a machine without a fence that was away for longer than its timeout. The engine may start another copy.
+    // Copies without a fence on a machine that was away for longer than its timeout. The engine may start another copy.
     private readonly HashSet<SimulatedUnit> _givenUp = [];
 
     public void Update()
@@ -22,7 +22,7 @@ internal sealed class PlacementCheck(SimulatedCluster cluster)
             bool isGivenUp = IsGivenUp(machine, registry);
             foreach (var unit in machine.Host.Units.Where(unit => unit.HasProcess && !unit.Contains("Global=true")))
             {
-                if (isGivenUp)
+                if (isGivenUp && registry.StatesOf(unit.Name).All(state => state.MachineId != machine.Id || state.FenceWait is null))
                 {
                     _givenUp.Add(unit);
                 }
@@ -65,6 +65,6 @@ internal sealed class PlacementCheck(SimulatedCluster cluster)
 
         _absentSince.TryAdd(machine.Id, cluster.Now);
         var hold = registry.Absent.GetValueOrDefault(machine.Id)?.Hold ?? TimeSpan.Zero;
-        return !cluster.Plan.HasFence && cluster.Now - _absentSince[machine.Id] >= hold * 0.99;
+        return cluster.Now - _absentSince[machine.Id] >= hold * 0.99;
     }
 }
