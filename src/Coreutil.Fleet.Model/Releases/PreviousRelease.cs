@@ -24,7 +24,7 @@ public static class PreviousRelease
     /// True if a machine with this version refuses to scale or deploy a file with <c>Check=none</c>. Beside such a machine that line is
     /// refused, and no deployment requests a route, because its user could not decline.
     /// </summary>
-    public static bool RefusesCheckNone(string version) => version == Version;
+    public static bool RefusesCheckNone(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
 
     /// <summary>The second line of a proxy's unit. After a downgrade, the previous release cuts off an ingress without it.</summary>
     public const string ProxyUnitLine = "# Revision 7";

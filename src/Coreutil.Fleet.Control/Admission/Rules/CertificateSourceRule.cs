@@ -12,8 +12,7 @@ internal sealed class CertificateSourceRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
-        var (proposal, before) = (outcome.Proposal, outcome.Proposal.Before);
-        if (proposal.IsRollback || proposal.Kind == ProposalKind.FilesOnly)
+        if (outcome.Proposal.Kind == ProposalKind.FilesOnly)
         {
             return [];
         }
@@ -21,8 +20,8 @@ internal sealed class CertificateSourceRule : IAdmissionRule
         return
             from job in outcome.Changed
             from route in SecureRoutesOf(job)
-            where !CanBeOrdered(route.Host, before) && !IsStored(job, before) && !HasOwnCertificate(route.Host, outcome)
-            select new Violation(route.Host, Describe(job, route), job.Name) { Weight = Weight.Always };
+            where !CanBeOrdered(route.Host, outcome.Proposal.Before) && !HasOwnCertificate(route.Host, outcome)
+            select ChangedFile.Refuse(job, Describe(job, route));
     }
 
     private static IEnumerable<Route> SecureRoutesOf(Job job) =>
@@ -35,13 +34,6 @@ internal sealed class CertificateSourceRule : IAdmissionRule
     /// <summary>One certificate serves all routes of a host, also those of other units.</summary>
     private static bool HasOwnCertificate(string host, Outcome outcome) => outcome.Units.Values
         .Any(job => job.Application.RouteCertificate is not null && SecureRoutesOf(job).Any(route => route.Host == host));
-
-    /// <summary>True if the cluster has the file for the unit or its template, perhaps with other versions of its secrets.</summary>
-    private static bool IsStored(Job job, RegistrySnapshot before) =>
-        (before.Jobs.GetValueOrDefault(job.Name) ?? before.Jobs.GetValueOrDefault(job.Service)) is { } present
-        && WithoutPins(present.Unit) == WithoutPins(job.Unit);
-
-    private static string WithoutPins(StoredUnit file) => SecretPins.Remove(new(UnitText.Read(file.Text))).Serialise();
 
     private static string Describe(Job job, Route route)
     {

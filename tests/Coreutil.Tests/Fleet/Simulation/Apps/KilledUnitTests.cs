@@ -60,9 +60,11 @@ public sealed class KilledUnitTests : IDisposable
     }
 
     [Fact]
-    public void A_unit_that_stops_with_another_one_is_named_too()
+    public void A_unit_that_stops_before_the_one_that_it_needs_is_named_too()
     {
-        _fleet.Release(("db", Text("v1")), ("w", Text("stubborn", "MachineOf=db.service", "[Unit]\nRequires=db.service\n")));
+        // The simulation does not order stops by After=, so the short timeout does.
+        const string NeedsDatabase = "TimeoutStopSec=0\n[Unit]\nRequires=db.service\nAfter=db.service\n";
+        _fleet.Release(("db", Text("v1")), ("w", Text("stubborn", "MachineOf=db.service", NeedsDatabase)));
 
         Assert.Single(_fleet.Type("restart a-db").Split('\n'), IsOfKill).Says("w.service");
     }

@@ -126,12 +126,12 @@ public sealed class PrimaryTests
     }
 
     [Fact]
-    public void A_deployment_of_a_service_that_had_no_primary_warns()
+    public void A_deployment_of_a_service_that_had_no_primary_says_so_and_fails_for_its_route()
     {
         using var site = new ReplicatedFleet();
         site.Promote();
 
-        Assert.Contains("Note: db@.service has no primary", site.Fleet.Type($"deploy {site.File("v2")}"), StringComparison.Ordinal);
+        Assert.Matches("(?s)Note: db@.service has no primary.*does not work", site.Fleet.Expect(1, $"deploy {site.File("v2")}"));
     }
 
     [Theory]
