@@ -74,7 +74,7 @@ internal sealed partial class ContainerText(ImportPlan plan, string mainSection 
             _ => $"{letter}",
         }));
         bool isPlain = escaped == word && word is [not ('#' or ';' or '['), ..] && !word.Any(one => char.IsWhiteSpace(one) || one == '\'');
-        return isPlain ? word : $"\"{escaped}\"";
+        return isPlain && !ShellSyntax.IsIn(word) ? word : $"\"{escaped}\"";
     }
 
     private void AddChecked(ComposeValue key, string text)

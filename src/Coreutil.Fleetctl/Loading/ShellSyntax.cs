@@ -34,6 +34,9 @@ internal static partial class ShellSyntax
         return null;
     }
 
+    /// <summary>True if a command needs this word in quotes, to show that it is meant as it is.</summary>
+    public static bool IsIn(string word) => Describe(word, isLast: false) is not null;
+
     /// <param name="bare">A word as it is written, up to its first quote or backslash.</param>
     private static string? Describe(string bare, bool isLast)
     {

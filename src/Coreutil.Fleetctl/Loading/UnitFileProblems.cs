@@ -13,12 +13,14 @@ public static partial class UnitFileProblems
 {
     private const int MostProblems = 100;
 
-    public static ImmutableArray<UnitProblem> Find(UnitVerifier verifier, string name, string path, string text)
+    /// <param name="unfilled">The text with its placeholders, because their values are never meant for a shell. Null: it has none.</param>
+    public static ImmutableArray<UnitProblem> Find(UnitVerifier verifier, string name, string path, string text, string? unfilled = null)
     {
+        unfilled ??= text;
         if (Path.GetExtension(path) == ".container")
         {
             name = Path.ChangeExtension(name, ".service");
-            text = AsService(text);
+            (text, unfilled) = (AsService(text), AsService(unfilled));
         }
 
         var verified = verifier.Verify(name, path, AsLoaded(text));
@@ -38,7 +40,7 @@ public static partial class UnitFileProblems
             ofSystemd = ofSystemd.Select(problem => problem.IsLenientCalendar ? problem with { IsAdvice = true, IsNote = true } : problem);
         }
 
-        var ofShell = FindShellSyntax(text, isNote: !verifier.IsForOtherMachines);
+        var ofShell = FindShellSyntax(unfilled, isNote: !verifier.IsForOtherMachines);
         UnitProblem[] all = [.. ofFleet.Concat(ofSystemd).Concat(ofShell).OrderBy(problem => problem.Line)];
         if (all.Length <= MostProblems)
         {

@@ -116,7 +116,7 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
             yield return (lost, isDamaged || settings.Contains('\uFFFD', StringComparison.Ordinal));
         }
 
-        foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, Fill(source).Text))
+        foreach (var problem in UnitFileProblems.Find(_verifier, name, source.Path, Fill(source).Text, source.Text!.WithOwnLineEnds))
         {
             yield return ($"{source.Path}:{problem.Line}: {problem.What}", UnitFileProblems.Fails(problem, IsStrict));
         }

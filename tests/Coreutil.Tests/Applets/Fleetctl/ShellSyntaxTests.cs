@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Coreutil.Fleetctl.Import;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Supervisor.Loading;
 using Coreutil.Units.Files;
@@ -53,6 +55,20 @@ public sealed class ShellSyntaxTests
     [Fact]
     public void The_command_of_a_container_gets_the_note_too() =>
         Assert.Equal(3, Assert.Single(Find("a.container", "[Container]\nImage=docker.io/a/b:1\nExec=a | b\n")).Line);
+
+    [Fact]
+    public void An_import_quotes_the_words_that_a_shell_would_read()
+    {
+        using var json = JsonDocument.Parse("""
+            { "name": "a", "services": { "web": { "image": "web", "command": ["find", "/srv/*", "a&&b", ">", "x;", "y"] } } }
+            """);
+
+        var plan = ComposeProject.Translate(new(json.RootElement), "/a", "/a/units", new Dictionary<string, string>(), true);
+
+        string text = plan.Files["/a/units/web.container"];
+        Assert.Contains("""Exec=find "/srv/*" "a&&b" ">" "x;" y""", text, StringComparison.Ordinal);
+        Assert.Empty(Find("web.container", text.Replace("@APP@", "a", StringComparison.Ordinal)));
+    }
 
     [Fact]
     public void No_example_gets_a_note()

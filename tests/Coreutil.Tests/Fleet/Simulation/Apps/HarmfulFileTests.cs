@@ -61,6 +61,14 @@ public sealed class HarmfulFileTests : IDisposable
             StringComparison.Ordinal);
 
     [Fact]
+    public void A_value_is_text_even_if_it_looks_like_the_syntax_of_a_shell()
+    {
+        _fleet.Type($"deploy --set V=a&&b {_fleet.Files(("web", Text("v1 @V@")))}");
+
+        _fleet.Registry.Jobs["web.service"].Unit.Text.Says("ExecStart=/bin/v1 a&&b\n");
+    }
+
+    [Fact]
     public void A_misspelt_name_of_a_value_does_not_fall_back_on_its_default()
     {
         string folder = _fleet.Folder(("web", Text("@USERS@")));
