@@ -14,7 +14,7 @@ public sealed record CheckResult(string Check, Level Level, string Text)
     /// <summary>The cluster works as it was set up, so the result must not change what a monitor reads.</summary>
     public bool IsAdvice { get; init; }
 
-    public static void Warn(IEnumerable<CheckResult> results, Action<string> report)
+    public static void Note(IEnumerable<CheckResult> results, Action<string> report)
     {
         foreach (var problem in results.Where(result => result.Level != Level.Ok))
         {

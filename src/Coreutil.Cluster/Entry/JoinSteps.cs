@@ -132,6 +132,6 @@ public sealed class JoinSteps(ClusterDirectory cluster, ClusterMember member, st
             throw new JoinException(ports[0].Text) { MayPass = true };
         }
 
-        CheckResult.Warn([.. ports, clock, CheckRules.OfVersion(inviter.Member.Address, inviter.Version)], report);
+        CheckResult.Note([.. ports, clock, CheckRules.OfVersion(inviter.Member.Address, inviter.Version)], report);
     }
 }

@@ -30,7 +30,7 @@ public sealed class NodeMember(NodeRequest request)
     private string? LocalId => File.Exists(LocalIdFile) ? File.ReadAllText(LocalIdFile).Trim() : null;
 
     /// <summary>Creates the data directory, joins the requested cluster, and issues the certificate of this member.</summary>
-    /// <param name="report">Receives a line for each warning.</param>
+    /// <param name="report">Receives a line for each note.</param>
     /// <exception cref="JoinException">The node may not start. Its cluster and its data are as they were.</exception>
     public async Task PrepareAsync(Action<string> report, TimeProvider time, CancellationToken cancel)
     {
@@ -155,7 +155,7 @@ public sealed class NodeMember(NodeRequest request)
     private async Task JoinAsync(JoinTarget target, Action<string> report, TimeProvider time, CancellationToken cancel)
     {
         await RefuseIfRunningAsync(cancel);
-        CheckResult.Warn(MachineChecks.OfDirectories(StoreDirectory, WithLocalSettings(new())), report);
+        CheckResult.Note(MachineChecks.OfDirectories(StoreDirectory, WithLocalSettings(new())), report);
         var steps = new JoinSteps(Files, request.Member, ReadMachineId(), report, time)
         {
             CheckOfferAsync = CheckRoleAsync,

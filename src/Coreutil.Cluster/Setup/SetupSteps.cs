@@ -101,7 +101,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         var installation = Installation.Find();
         bool isCurrent = changes.IsProgram(installation.Program);
         await installation.InstallAsync(executable, isCurrent, hasEtcd: _cluster.Etcd is null, report, cancel);
-        CheckResult.Warn(MachineChecks.OfPaths(ProgramLinks.FindLackingPaths(installation.Program)), report);
+        CheckResult.Note(MachineChecks.OfPaths(ProgramLinks.FindLackingPaths(installation.Program)), report);
         string? program = installation.ProgramOfOwnUnits;
 
         WriteSettings(choices, _cluster.Etcd);
@@ -118,7 +118,8 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         }
 
         List<string> changed = [.. units.Select(unit => unit.Name).Distinct(), .. addresses.IsEmpty ? [] : (string[])[EnvironmentFile]];
-        var services = new StartedServices(member, _cluster, new($"unix://{InstalledServices.FleetSocket}"), time) { Ports = choices.Ports };
+        var fleetSocket = new Uri($"unix://{InstalledServices.FleetSocket}");
+        var services = new StartedServices(member, _cluster, fleetSocket, time) { Ports = choices.Ports };
         await WaitAsync(services, choices, changes, hasNewConfd: startsConfd && changed.Contains(InstalledServices.Confd), cancel);
         if (choices.EnablesV3)
         {
@@ -185,7 +186,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
             throw new SetupException(lost.Text);
         }
 
-        CheckResult.Warn(MachineChecks.OfIdentity(known, member.Name, "setup"), report);
+        CheckResult.Note(MachineChecks.OfIdentity(known, member.Name, "setup"), report);
     }
 
     private void Note(ClusterMember member, MemberChoices choices, HostSettings settings)
@@ -213,7 +214,7 @@ public sealed class SetupSteps(string executable, Action<string> report, Progres
         };
         var sideFeatures = MachineChecks.OfSideFeatures(kept);
         var directories = MachineChecks.OfDirectories(settings.Store.DataDirectory, fleet);
-        CheckResult.Warn([.. sideFeatures, .. directories], report);
+        CheckResult.Note([.. sideFeatures, .. directories], report);
     }
 
     /// <summary>Foresees the restart, because a refusal must come before the first change.</summary>

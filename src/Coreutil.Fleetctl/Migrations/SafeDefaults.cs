@@ -1,6 +1,7 @@
 using Coreutil.Core.Releases;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleetctl.Migrations;
 
@@ -21,6 +22,10 @@ public static class SafeDefaults
         if (snapshot is null)
         {
             yield return $"- a deployed single service without Port= {Fence}. The first member names them before it restarts";
+        }
+        else if (Names(FenceRule.ListFenced(snapshot)) is { Length: > 0 } fenced)
+        {
+            yield return $"- each of these units {Fence}: {fenced}";
         }
 
         yield return "- a deployed unit keeps its access to etcd until its file changes, and then writes only below its Keys=";

@@ -34,7 +34,7 @@ public sealed class LaptopTests
         {EngineSetup.Docker}
         coreutil --install /usr/bin
         groupadd -f ops; useradd -p '*' -m -G ops deploy; mkdir ~deploy/.ssh
-        coreutil setup --group ops --private-ports --metadata role=member
+        coreutil setup --group ops --metadata role=member
         ssh-keygen -A; systemctl start ssh
         systemd-run -u second-sshd /usr/sbin/sshd -D -p 2222 -o UsePAM=no
         """;

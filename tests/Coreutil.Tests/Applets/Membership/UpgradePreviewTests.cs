@@ -20,7 +20,7 @@ public sealed class UpgradePreviewTests
     public async Task The_units_that_the_defaults_concern_are_listed_before_the_upgrade(string running, bool isListed)
     {
         _cluster.ChangeMachines("m0 m1", machine => machine with { CoreutilVersion = running });
-        _cluster.Set(SketchedCluster.Unit("worker", "[Service]\nExecStart=/a\n", "shop") with { IsDeployed = true });
+        _cluster.Run("worker", "[Service]\nExecStart=/a\n", on: "m0", app: "shop");
         _cluster.Run("db", SketchedCluster.Container("PublishPort=5432:5432", "Port=5432"), on: "m0");
 
         await RunAsync(new Screen().Context, default);

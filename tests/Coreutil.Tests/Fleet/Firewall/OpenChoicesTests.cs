@@ -69,7 +69,7 @@ public sealed class OpenChoicesTests
 
     internal static RegistrySnapshot ClusterAt(string addresses)
     {
-        var cluster = new SketchedCluster { Registry = RegistrySnapshot.Empty };
+        var cluster = new SketchedCluster { Registry = new() { Layout = RegistryLayout.Native } };
         foreach (var (index, address) in addresses.Split(' ').Index())
         {
             cluster.Set(Fleets.Machine($"m{index}") with { IsNative = true, PublicIp = address, PortFilter = new() });
