@@ -35,6 +35,9 @@ public static class PreviousRelease
     /// <summary>True if a member of this version would admit workers, and give them units, without the limits of their token.</summary>
     public static bool IgnoresGrants(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
 
+    /// <summary>True if a fleetd of this version would give a preview's data to the next unit, instead of setting it aside.</summary>
+    public static bool KeepsNoDataAside(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
+
     /// <summary>Returns the version of a fleetd whose <c>x-availability</c> names none. Empty: it is older than the previous one.</summary>
     public static string VersionOfFleetd(bool? isolatesPreviews) => isolatesPreviews == true ? Version : "";
 }

@@ -2,6 +2,7 @@ using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Releases;
 using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
@@ -28,7 +29,9 @@ internal sealed class Evictor(OperationContext context)
             return [];
         }
 
-        return new PreviewEvictions(request.App, planner.Snapshot, FindUnplaced).Find(planner.Scope.Proposal.Changed);
+        var evicted = new PreviewEvictions(request.App, planner.Snapshot, FindUnplaced).Find(planner.Scope.Proposal.Changed);
+        ThrowIfRefused(evicted.Select(one => WhyNotAside(one, planner.Snapshot)).FirstOrDefault(why => why is not null), ErrorCode.TooOld);
+        return evicted;
 
         string[] FindUnplaced(RegistrySnapshot snapshot)
         {
@@ -86,6 +89,18 @@ internal sealed class Evictor(OperationContext context)
 
             return PreviewStops.IsStopping(one, snapshot, now) || PreviewStops.FindRecordsToRename(one, snapshot).Any();
         }
+    }
+
+    private static string? WhyNotAside(Evicted one, RegistrySnapshot snapshot)
+    {
+        var old = snapshot.Machines.Values.FirstOrDefault(machine => PreviousRelease.KeepsNoDataAside(machine.CoreutilVersion));
+        if (old is null || one is not { Preview.IsActive: true, Taken: [var place, ..] })
+        {
+            return null;
+        }
+
+        return $"the preview {one.Preview.App} has {place}, which Machine({old.Id}) is too old to set aside: "
+            + $"finish the upgrade, or run 'fleetctl destroy --app {one.Preview.App}'";
     }
 
     /// <summary>The command waits in any case, so its next request repeats a stop that has failed.</summary>

@@ -1,4 +1,7 @@
+using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Releases;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
@@ -165,6 +168,21 @@ public sealed class GuestTests : IDisposable
         Assert.All(_fleet.Registry.Data.Records, record => Assert.Single(record.Uses));
         Assert.Equal(place == "state:notes", _fleet.Type("data list").Contains(aside, StringComparison.Ordinal));
         Assert.DoesNotContain("preview", _fleet.Type(deploy), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Production_gets_no_directory_of_a_preview_beside_a_machine_that_would_not_set_it_aside()
+    {
+        string file = Text("db", "", "StateDirectory=notes\n");
+        _fleet.Type(Preview(file));
+        var registry = _fleet.Registry;
+        var old = registry.Machines["m2"] with { CoreutilVersion = PreviousRelease.Version };
+        var operations = _fleet.OperationsOn(() => registry with { Machines = registry.Machines.SetItem(old.Id, old) });
+        var request = new DeployRequest([new("shop-db.service", file)], DeployPace.Default, IsDryRun: true) { App = "shop" };
+
+        var refusal = Assert.Throws<FleetApiException>(() => _fleet.Do(cancel => operations.DeployAsync(request, cancel)));
+
+        refusal.Message.Says("has state:notes, which Machine(m2) is too old to set aside");
     }
 
     [Fact]
