@@ -264,7 +264,10 @@ soak() {
       launcher=(with_peers)
       case $target in
         outages) COREUTIL_SOAK=1 run_long '*.Failover.LossTests' ;;
-        failover) COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase,SilentPrimary}Tests ;;
+        failover)
+          provide_release unoptimized
+          COREUTIL_SOAK=1 run_long '*.Failover.'{Failover,PlannedChange,AddressHook,SingleDatabase,SilentPrimary}Tests \
+            '*.RecipeUpgradeTests' ;;
         postgres) provide_upgraded_root; COREUTIL_SOAK=1 run_long '*.Failover.'{DatabaseCheck,RecipeUpdate}Tests ;;
         archive) provide_upgraded_root; COREUTIL_SOAK=1 run_long '*.Failover.ArchiveTests' ;;
         matrix) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Failover.MatrixTests' ;;

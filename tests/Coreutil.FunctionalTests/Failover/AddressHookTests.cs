@@ -19,30 +19,33 @@ public sealed class AddressHookTests
         SkipUnlessSoaking();
         await using var site = await CreateAsync();
         await site.FormClusterAsync();
-        await site.Outside.ShellAsync(StartProvider);
-        await SetTokenAsync("wrong");
+        await StartProviderAsync(site);
+        await SetTokenAsync(site, "address", "wrong");
         await site.First.FailsAsync(DeployHook, "401");
-        await SetTokenAsync("right");
+        await SetTokenAsync(site, "address", "right");
         await site.First.TypeAsync(DeployHook);
 
-        int drained = await AwaitHolderAsync(except: 0);
+        int drained = await AwaitHolderAsync(site, except: 0);
         await site.First.TypeAsync($"fleetctl drain n{drained}");
-        int dead = await AwaitHolderAsync(except: drained);
+        int dead = await AwaitHolderAsync(site, except: drained);
         await site.First.TypeAsync($"fleetctl undrain n{drained}");
         await site.Faults[dead].CutPowerAsync();
         double begun = Now;
-        int last = await AwaitHolderAsync(except: dead);
+        int last = await AwaitHolderAsync(site, except: dead);
         Report($"the provider is told after {Now - begun:0.0} s");
 
         // The address stays without a quorum.
         await site.Faults[site.Members.Except([dead, last]).Single()].CutPrivateLinkAsync();
         await Task.Delay(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken);
-        Assert.Equal(last, await AwaitHolderAsync(except: 0));
+        Assert.Equal(last, await AwaitHolderAsync(site, except: 0));
         await site.Outside.ShellAsync($"curl -sf 10.0.0.{last}/.well-known/fleet/ready");
-
-        Task SetTokenAsync(string token) => site.First.TypeAsync(
-            $"printf '%s\\n' PROVIDER_URL=http://10.0.0.8:8080/holder PROVIDER_TOKEN={token} | fleetctl secret set address-provider");
-
-        async Task<int> AwaitHolderAsync(int except) => (await site.Outside.UntilAsync($"grep -o 'n[^{except}]' /tmp/holder"))[1] - '0';
     }
+
+    internal static Task StartProviderAsync(FailoverSite site) => site.Outside.ShellAsync(StartProvider);
+
+    internal static Task SetTokenAsync(FailoverSite site, string app, string token) => site.First.TypeAsync(
+        $"printf '%s\\n' PROVIDER_URL=http://10.0.0.8:8080/holder PROVIDER_TOKEN={token} | fleetctl secret set {app}-provider");
+
+    internal static async Task<int> AwaitHolderAsync(FailoverSite site, int except) =>
+        (await site.Outside.UntilAsync($"grep -o 'n[^{except}]' /tmp/holder"))[1] - '0';
 }

@@ -64,11 +64,16 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
 
     public async Task FormClusterAsync()
     {
+        await BootAllAsync();
+        await JoinMembersAsync();
+    }
+
+    public async Task BootAllAsync()
+    {
         var store = BackupSite.StartStoreAsync(Network, Bind("tests", "/tests"));
         await Task.WhenAll([store, SiteLaptop.BootAsync(Network), .. Members.Select(BootAsync)]);
         await Bucket.StartAsync();
         await Pebble.StartAsync(First, "ca.example.com");
-        await JoinMembersAsync();
     }
 
     /// <summary>Makes a new cluster of the members, which have booted.</summary>

@@ -1,5 +1,6 @@
 using Coreutil.FunctionalTests.Backups;
 using Coreutil.FunctionalTests.Units;
+using Coreutil.FunctionalTests.Upgrades;
 
 namespace Coreutil.FunctionalTests.Failover;
 
@@ -54,6 +55,13 @@ internal sealed class SiteLaptop(NspawnHost host)
         string commit = File.ReadAllText($"{Published.Root}/tests/releases/{version}/commit").Trim();
         await Published.ShellAsync($"git -C {Published.Root} archive {commit} examples >{host.Inside("/home/ann/examples.tar")}");
         await TypeAsync("rm -rf examples; tar -xf examples.tar");
+    }
+
+    /// <summary>Gives the user the fleetctl and the recipes of 0.7.0.</summary>
+    public async Task TakeReleaseAsync()
+    {
+        File.Copy(EarlierRelease.Program, host.Inside("/usr/local/bin/fleetctl"));
+        await TakeRecipesOfAsync("0.7.0");
     }
 
     /// <inheritdoc cref="BackupSite.TypeAsync"/>

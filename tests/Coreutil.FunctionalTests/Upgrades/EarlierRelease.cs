@@ -10,6 +10,8 @@ internal static class EarlierRelease
 
     private static readonly string? _files = Environment.GetEnvironmentVariable("COREUTIL_UPGRADE_FROM");
 
+    public static string Program => $"{_files}/usr/bin/coreutil";
+
     public static Task<HostNetwork> StartNetworkAsync(string? root = null)
     {
         SkipUnlessBuilt();
@@ -23,6 +25,13 @@ internal static class EarlierRelease
         await host.ShellAsync("tar -C /root/earlier -c . | tar -C / --keep-directory-symlink --no-overwrite-dir -x");
         await host.ShellAsync("systemctl daemon-reload");
         return host;
+    }
+
+    /// <summary>Puts the files of the release over those that a running host has.</summary>
+    public static async Task InstallOverAsync(NspawnHost host)
+    {
+        await Published.ShellAsync($"tar -C {_files} -c usr >{host.Inside("/root/earlier.tar")}");
+        await host.ShellAsync("tar -C / --keep-directory-symlink --no-overwrite-dir -xf /root/earlier.tar && systemctl daemon-reload");
     }
 
     /// <summary>Installs the release with its own install.sh, whose list of files the next one needs.</summary>
@@ -45,6 +54,6 @@ internal static class EarlierRelease
     /// <summary>Prints nothing and succeeds if a process runs the installed program.</summary>
     public static string RunsInstalled(string processId) => $"cmp /usr/bin/coreutil /proc/{processId}/exe";
 
-    private static void SkipUnlessBuilt() =>
+    public static void SkipUnlessBuilt() =>
         Assert.SkipWhen(_files is null, "the earlier release is not built: test-system needs a clone that has its commit");
 }
