@@ -2,7 +2,6 @@ using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;

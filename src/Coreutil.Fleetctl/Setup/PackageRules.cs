@@ -53,7 +53,7 @@ internal sealed class PackageRules(SetupPlan plan)
         }
     }
 
-    private IEnumerable<string> ListUseful(HostSurvey host)
+    private static IEnumerable<string> ListUseful(HostSurvey host)
     {
         if (host.Engine is { } engine && !host.Has(engine))
         {

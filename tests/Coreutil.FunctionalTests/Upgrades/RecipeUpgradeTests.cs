@@ -1,4 +1,3 @@
-using Coreutil.FunctionalTests.Backups;
 using Coreutil.FunctionalTests.Failover;
 using Coreutil.FunctionalTests.Units;
 using static Coreutil.FunctionalTests.Failover.FailoverSite;

@@ -4,7 +4,6 @@ using Coreutil.Cluster.Removal;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Net;
 using Coreutil.Fleet.Admission;
-using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
