@@ -125,7 +125,7 @@ public abstract class ApplicationTests(StoreKind? store)
     {
         await site.WriteAsync("reader.service", """
             [Service]
-            ExecStart=/bin/sh -c 'grep good $CREDENTIALS_DIRECTORY/word && exec sleep 1000'
+            ExecStart=/bin/sh -c 'grep good $CREDENTIALS_DIRECTORY/word && grep -o od-. $CREDENTIALS_DIRECTORY/word && exec sleep 1000'
             [X-Fleet]
             Credential=word
             """);
@@ -135,7 +135,8 @@ public abstract class ApplicationTests(StoreKind? store)
         var bad = await site.TryAsync("printf bad | fleetctl secret set word");
 
         Assert.Equal(1, bad.ExitCode);
-        Assert.Equal("good-1\ngood-2\ngood-2\n", await site.RunAsync("fleetctl logs -n 100 reader | grep -o 'good-.'"));
+        string printed = await site.RunAsync(@"fleetctl logs -n 100 reader | grep -oE '(go)?od-.|\*\*\*'");
+        Assert.Equal("***\nod-1\n***\nod-2\n***\nod-2\n", printed);
         Assert.Equal("Nothing to do: all units have these files.\n", await site.RunAsync("fleetctl deploy reader.service"));
         await site.RunAsync("fleetctl destroy reader");
     }

@@ -92,7 +92,8 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
         Assert.Contains("10.0.0.4", await worker.UntilAsync("etcdctl get /services/web"), StringComparison.Ordinal);
         Assert.Equal("1\n", await worker.ShellAsync("etcdctl set /a 1"));
         await member.UntilAsync("fleetctl logs web | grep begins");
-        await worker.ShellAsync("fleetctl logs web | grep begins && fleetctl logs --machine n1 all");
+        await worker.ShellAsync("fleetctl logs web | grep begins");
+        await RefuseAsync(worker, "fleetctl logs --machine n1 all", "only the journals of its own units");
         await worker.ShellAsync("grep -x COREOS_PRIVATE_IPV4=10.0.0.4 /etc/environment && systemctl is-active confd");
         await member.UntilAsync("""curl -s 10.0.0.4:9101/metrics | grep -F 'fleet_unit_state{unit="web.service",state="running"} 1'""");
         await member.ShellAsync("fleetctl restart web");
