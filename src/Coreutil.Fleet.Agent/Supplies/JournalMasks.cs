@@ -65,8 +65,11 @@ public sealed class JournalMasks(
     {
         string text = Encoding.UTF8.GetString(value).TrimStart('\uFEFF').Trim();
         bool isFileOfVariables = needs.Variables.Any(variable => variable.Name is null && variable.Secret == version.Name);
-        return isFileOfVariables ? EnvironmentText.ParseFile(text).Select(variable => variable.Value) : [text];
+        return isFileOfVariables ? EnvironmentText.ParseFile(text).Where(one => !NamesUser(one.Key)).Select(one => one.Value) : [text];
     }
+
+    /// <summary>A user such as postgres is no secret, and its name is a part of the paths and programs in each line.</summary>
+    private static bool NamesUser(string variable) => variable.Split('_')[^1] is "USER" or "USERNAME";
 
     private async Task<byte[]?> TryOpenAsync(SecretVersion version, CancellationToken cancel)
     {

@@ -78,14 +78,14 @@ public sealed class JournalMasksTests : ISecretSource, IDisposable
     }
 
     [Fact]
-    public async Task Each_value_in_a_file_of_variables_is_hidden()
+    public async Task Each_value_in_a_file_of_variables_is_hidden_but_the_name_of_a_user()
     {
-        _values["k-1"] = "USER=shopkeeper\nPASSWORD='open sesame'\n";
+        _values["k-1"] = "DB_USER=postgres\nUSERNAME=keeper\nUSER_KEY=123456\nPASSWORD='open sesame'\n";
         _loaded["web.service"] = await ProvideAsync("k-1", "CredentialEnvironmentFile=pw");
 
         var mask = await NewMasks().FindAsync("web.service", RegistrySnapshot.Empty, Cancel);
 
-        Assert.Equal("USER: postgres://***:***@db", mask.Hide("USER: postgres://shopkeeper:open sesame@db"));
+        Assert.Equal("postgres://keeper:***@db?***", mask.Hide("postgres://keeper:open sesame@db?123456"));
     }
 
     [Theory]
