@@ -5,7 +5,7 @@ using Coreutil.Core.Secrets;
 
 namespace Coreutil.Fleet.Api;
 
-/// <summary>Hides secrets in a line of <c>journalctl -o json</c>. It decodes the message, because JSON spells a text in many ways.</summary>
+/// <summary>Hides secrets in a line of <c>journalctl -o json</c>. It decodes the message, because JSON has many spellings.</summary>
 public static class MaskedEntry
 {
     /// <summary>The field of an entry whose message was changed.</summary>

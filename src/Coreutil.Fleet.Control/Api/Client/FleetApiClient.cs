@@ -205,7 +205,7 @@ public sealed partial class FleetApiClient : IFleetApi, IGuardedApi, IDisposable
         return await IsOfferedAsync(reply, cancel);
     }
 
-    /// <summary>Sends a request of the dashboard, and returns any answer. The page does not wait, so it takes no place in the queue.</summary>
+    /// <summary>Sends a request of the dashboard, and returns any answer. The page does not wait, so it needs no ticket.</summary>
     /// <param name="target">The escaped path after <c>/fleet/v1/</c>, with its query.</param>
     public Task<HttpResponseMessage> PassAsync(HttpMethod method, string target, HttpContent? content, CancellationToken cancel) =>
         SendAsync(method, target, content, cancel, hasTicket: false);

@@ -124,7 +124,8 @@ internal sealed class TokenCommand(
 
         string[] RowOf(WorkerToken token)
         {
-            string[] cells = [token.Id, JsonOutput.Show(token.Expires), string.Join(',', ServersOf(token)), AppsOf(token), MetadataOf(token)];
+            string servers = string.Join(',', ServersOf(token));
+            string[] cells = [token.Id, JsonOutput.Show(token.Expires), servers, AppsOf(token), MetadataOf(token)];
             return Array.ConvertAll(cells, cell => cell.Length == 0 ? "-" : cell);
         }
 

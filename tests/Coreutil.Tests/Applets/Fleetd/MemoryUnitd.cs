@@ -106,7 +106,8 @@ internal sealed class MemoryUnitd : IAsyncDisposable
                     Units = [.. (await Manager.ReadStatesAsync(request.Names, _stop.Token)).Select(unit => RowOf(unit.Key, unit.Value))],
                 };
             case "status":
-                return new() { Text = $"     CGroup: /{name}\n             └─7 {CommandLine}\n{(Printed is null ? "" : $"\n{Printed}\n")}" };
+                string journal = Printed is null ? "" : $"\n{Printed}\n";
+                return new() { Text = $"     CGroup: /{name}\n             └─7 {CommandLine}\n{journal}" };
             case "wait":
                 await Manager.WaitForChangeAsync(TimeSpan.FromMinutes(1), _stop.Token);
                 break;

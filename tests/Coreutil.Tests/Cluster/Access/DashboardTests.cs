@@ -4,7 +4,6 @@ using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Dashboard;
 using Coreutil.Tests.Cluster.Callers;
-using Coreutil.Tests.Shared;
 using static Coreutil.Tests.Cluster.TestNodes;
 
 namespace Coreutil.Tests.Cluster.Access;
