@@ -143,6 +143,17 @@ public sealed record DeployPlan(
     public IEnumerable<string> Hashes =>
         Steps.SelectMany(step => (string?[])[step.From, step.To]).OfType<string>().Union(Removals.Select(removal => removal.From));
 
+    /// <summary>True if its units need a mark for <see cref="Job.IsDeployed"/>. An application is such a mark by itself.</summary>
+    [JsonIgnore]
+    public bool MarksUnits => App is null && Secret is null;
+
+    /// <summary>Returns the units of this plan that lack that mark, also those that need no step.</summary>
+    public IEnumerable<string> FindUnmarked(IEnumerable<Job> jobs)
+    {
+        var named = (Files?.Keys ?? Steps.Select(step => step.Unit)).ToHashSet();
+        return jobs.Where(job => !job.IsDeployed && (named.Contains(job.Name) || named.Contains(job.Service))).Select(job => job.Name);
+    }
+
     public bool Creates(string unit) => Steps.Any(step => step.From is null && step.Unit == unit);
 
     /// <summary>

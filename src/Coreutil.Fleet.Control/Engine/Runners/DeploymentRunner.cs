@@ -148,6 +148,12 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             await ConcludeAsync(deployment.Plan, next.Phase, state, cancel);
         }
 
+        if (next.IsOver && deployment.Plan.MarksUnits)
+        {
+            await registry.MarkDeployedAsync(deployment.Plan.FindUnmarked(state.Jobs.Values), cancel);
+            await registry.NoteMarkedUnitsAsync(deployment.Number, cancel);
+        }
+
         ulong index = await registry.AdvanceDeploymentAsync(deployment, next, cancel);
         if (index > 0 && next.Phase != deployment.Progress.Phase)
         {
@@ -213,7 +219,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         {
             await registry.SetAppAsync(change.Units.Where(unit => unit.Present is null).Select(unit => unit.Unit), app, cancel);
         }
-        else if (deployment.Plan.Secret is null)
+        else if (deployment.Plan.MarksUnits)
         {
             // This comes before the files, so that no machine takes their units for those of 'start'.
             var written = change.Units.Where(unit => unit.Next is not null).Select(unit => unit.Unit);

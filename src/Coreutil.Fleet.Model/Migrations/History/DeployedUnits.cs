@@ -11,16 +11,9 @@ public static class DeployedUnits
 {
     /// <summary>Returns the deployments whose units may lack the mark.</summary>
     public static Deployment[] FindUnread(RegistrySnapshot snapshot) =>
-    [
-        .. snapshot.Deployments.Values.Where(one => one is { HasMarkedUnits: false, Progress.IsOver: true })
-            .Where(one => one.Plan is { App: null, Secret: null }),
-    ];
+        [.. snapshot.Deployments.Values.Where(one => one is { HasMarkedUnits: false, Progress.IsOver: true, Plan.MarksUnits: true })];
 
     /// <summary>Returns the units of these deployments that lack the mark.</summary>
-    public static IEnumerable<string> FindUnmarked(IEnumerable<Deployment> deployments, RegistrySnapshot snapshot)
-    {
-        var named = deployments.SelectMany(one => one.Plan.Files?.Keys ?? one.Plan.Steps.Select(step => step.Unit)).ToHashSet();
-        var jobs = snapshot.Jobs.Values.Where(job => !job.IsDeployed && (named.Contains(job.Name) || named.Contains(job.Service)));
-        return jobs.Select(job => job.Name);
-    }
+    public static IEnumerable<string> FindUnmarked(IEnumerable<Deployment> deployments, RegistrySnapshot snapshot) =>
+        deployments.SelectMany(one => one.Plan.FindUnmarked(snapshot.Jobs.Values)).Distinct();
 }

@@ -121,11 +121,12 @@ public sealed class TimerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(Once, false)]
-    [InlineData("", true)]
-    public void Only_a_timer_with_Once_does_not_fire_on_a_machine_that_is_cut_off(string ofTimer, bool firesThere)
+    [InlineData("", "", false)]
+    [InlineData("", "Surge=true", true)]
+    [InlineData(Once, "Surge=true", false)]
+    public void A_machine_that_is_cut_off_fires_a_timer_only_with_Surge_and_without_Once(string ofTimer, string ofService, bool firesThere)
     {
-        Deploy(ofTimer);
+        Deploy(ofTimer, ofService: ofService);
         PassFiring();
         _fleet.Runs.Clear();
         _fleet.AllowsSecondCopies = true;

@@ -142,6 +142,10 @@ public sealed class CutOffTests : IDisposable
     }
 
     [Fact]
+    public void The_forecast_has_the_wait_for_the_fence() =>
+        DataFleet.Says("worker.service, about 55s and its start", _fleet.Type("status --failover --machine m2"));
+
+    [Fact]
     public void The_service_of_a_timer_is_stopped_with_it()
     {
         string timer = _fleet.Write("report.timer", "[Timer]\nOnCalendar=minutely\n");
