@@ -17,9 +17,9 @@ internal sealed class DeploymentWriter(OperationContext context)
     {
         var (plan, snapshot) = (deployment.Plan, planner.Snapshot);
         bool hasOperations = OperationRules.HasOperations(snapshot);
-        if (plan.App is { } app)
+        if (plan.App is { } app && planner.Scope.Adopted.Any())
         {
-            await RegistryCall.RunAsync(() => context.Registry.SetAppAsync(planner.Scope.Adopted, app, cancel));
+            await AdoptAsync([.. planner.Scope.Adopted], app, cancel);
         }
 
         if (!plan.HasChanges)
@@ -37,6 +37,19 @@ internal sealed class DeploymentWriter(OperationContext context)
         await RegistryCall.RunAsync(() => context.Registry.ForgetDeploymentsAsync(expired, cancel));
         deployment = await StoreAsync(deployment, planner.Scope.Files.Values.Distinct(), cancel);
         return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };
+    }
+
+    /// <summary>Gives the units to the application, and their data. The engine would record that only after a quick destroy.</summary>
+    private async Task AdoptAsync(string[] units, string app, CancellationToken cancel)
+    {
+        await RegistryCall.RunAsync(() => context.Registry.SetAppAsync(units, app, cancel));
+        var state = ClusterState.Of(await context.ReadAsync(cancel));
+        var recording = new DataRecording(state, context.Time.GetUtcNow());
+        recording.Follow([.. state.Jobs.Values.Where(job => job.App == app).Select(job => job.Name)]);
+        foreach (var change in recording.Changes)
+        {
+            await RegistryCall.RunAsync(context.Registry.ChangeDataAsync(change, cancel));
+        }
     }
 
     /// <summary>Gives the deployment the first free number. Unrelated deployments may take numbers at the same time.</summary>
