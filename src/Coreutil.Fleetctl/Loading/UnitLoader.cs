@@ -15,7 +15,7 @@ public sealed record LocalUnit(string Name, string Path, UnitFile File, BuildFil
     /// <summary>The file before its names got the prefix of an application. Advice quotes this one, because the user edits it.</summary>
     public UnitFile Written { get; init; } = File;
 
-    /// <summary>Why the file is refused, unless the cluster has it already. A harm of the whole command belongs to each unit.</summary>
+    /// <summary>Why the file is refused. A harm of the whole command belongs to each unit.</summary>
     public Harm[] Harms { get; init; } = [];
 }
 
@@ -59,7 +59,7 @@ public sealed class UnitLoader(TextWriter warnings, Placeholders? placeholders =
         }
 
         warnings.Note(placeholders?.Notes);
-        Harm[] ofCommand = [.. ofDirectories, .. placeholders?.Harms ?? []];
+        Harm[] ofCommand = [.. ofDirectories.Concat(placeholders?.Harms ?? []).Select(harm => harm with { IsOfCommand = true })];
 
         // A unit that names the tag of a build would otherwise get the image from before that build.
         var builds = units.Where(unit => unit.Build is not null).ToLookup(unit => PinnedImage.Read(unit.File)?.Name, unit => unit.Build);

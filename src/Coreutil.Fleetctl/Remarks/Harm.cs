@@ -7,6 +7,9 @@ namespace Coreutil.Fleetctl.Remarks;
 /// <param name="Advice">How to say that it is meant, unless the text tells that. Several harms may share it.</param>
 public sealed record Harm(string Text, string? Advice = null)
 {
+    /// <summary>It lies outside the unit's file, as in a value, so a stored copy of that file does not excuse it.</summary>
+    public bool IsOfCommand { get; init; }
+
     /// <summary>Names all harms at once, so that one edit can mend them.</summary>
     /// <exception cref="FleetApiException">There is one.</exception>
     public static void RefuseAny(IEnumerable<Harm> harms)

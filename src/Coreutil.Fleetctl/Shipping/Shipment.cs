@@ -29,8 +29,8 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
     public UnitFile Pack(UnitFile file, string directory, CancellationToken cancel) => _paths.Pack(file, directory, cancel);
 
     /// <summary>
-    /// Refuses the harms of changed and new files, before anything is built or uploaded. Returns notes about those of the other files,
-    /// because the command adds nothing to them.
+    /// Refuses the harms of the command and of changed and new files, before anything is built or uploaded. Returns notes about those of
+    /// the other files, because the command adds nothing to them.
     /// </summary>
     /// <exception cref="FleetApiException">A file is refused, the fleetd is too old for it, or a path cannot be packed.</exception>
     public async Task<string[]> RefuseNewHarmsAsync(List<LocalUnit> units, CancellationToken cancel)
@@ -47,7 +47,12 @@ internal sealed class Shipment(IFleetApi api, AppletContext context, bool pushes
         }
 
         var stored = await api.ListUnitsAsync(cancel);
-        Harm.RefuseAny(harmful.Where(unit => !StoredFiles.IsUnchanged(unit, stored)).SelectMany(unit => unit.Harms));
+        Harm.RefuseAny(
+            from unit in harmful
+            let isChanged = !StoredFiles.IsUnchanged(unit, stored)
+            from harm in unit.Harms
+            where isChanged || harm.IsOfCommand
+            select harm);
         var known = harmful.SelectMany(unit => unit.Harms).Select(harm => harm.Text).Distinct();
         return [.. known, "the cluster has these files already, so only their next change is refused for that"];
     }

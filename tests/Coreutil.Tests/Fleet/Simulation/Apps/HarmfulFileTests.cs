@@ -80,6 +80,18 @@ public sealed class HarmfulFileTests : IDisposable
         _fleet.Type($"deploy --app a --set-file {_fleet.Write("shared.values", "USER=team\n")} {folder}");
     }
 
+    [Fact]
+    public void A_misspelt_value_or_ending_is_refused_although_no_stored_file_changes()
+    {
+        string folder = _fleet.Folder(("web", Text("@USERS@")));
+        _fleet.Write("default.values", "USERS=none\n");
+        _fleet.Type($"deploy --app a {folder}");
+
+        _fleet.Expect(1, $"deploy --app a --set USER=team {folder}").Says("--set USER has no effect");
+        _fleet.Write("db.servcie", Text("v1"));
+        _fleet.Expect(1, $"deploy --app a {folder}").Says("db.servcie is skipped");
+    }
+
     [Theory]
     [InlineData("Once=true")]
     [InlineData("Once=false")]
