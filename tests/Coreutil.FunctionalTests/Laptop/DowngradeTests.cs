@@ -41,6 +41,7 @@ public sealed class DowngradeTests
         Assert.Equal(runs, await ListRunsAsync(hosts));
         await laptop.TypeAsync($"test $({Down} 2>&1 | grep -c 'nothing was changed') = 3");
         await CheckEarlierReleaseAsync(laptop, hosts);
+        await db.FailsAsync("etcdctl get /_coreos.com/fleet/x-registry/unconfined-files", "Key not found");
         await SaveStageAsync(db, "down");
 
         await laptop.TypeAsync(Up);

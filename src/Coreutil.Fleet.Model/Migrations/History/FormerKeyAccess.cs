@@ -21,6 +21,10 @@ public static class FormerKeyAccess
         }
     }
 
+    /// <summary>Removes the record before a downgrade, so that the next upgrade also finds the files that are stored until then.</summary>
+    public static Task ForgetAsync(IKeysApi keys, RegistryKeys paths, CancellationToken cancel) =>
+        keys.DeleteIfPresentAsync(paths.UnconfinedFiles, cancel);
+
     /// <summary>Returns the entry of a file. It is the same for all instances and secrets, and differs for another application.</summary>
     public static string EntryOf(string unit, UnitFile file) =>
         UnitText.HashOf($"{Instance.ServiceOf(unit)}\n{SecretPins.Remove(file).Serialise()}");

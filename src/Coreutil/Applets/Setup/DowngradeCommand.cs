@@ -36,6 +36,7 @@ internal static class DowngradeCommand
 
             if (!onlyChecks)
             {
+                await ReleaseGuard.PrepareDowngradeAsync(new(LocalCluster.Root), context.Time, cancel);
                 await context.Error.WriteLineAsync($"{applet}: this machine is ready for {wanted}");
             }
         }
