@@ -16,9 +16,6 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
     /// <summary>The jobs with downloads that have had their run. The agent loads them without the downloads.</summary>
     public ImmutableArray<string> Finished { get; init; } = [];
 
-    /// <summary>The sorted names of the units with <see cref="Job.IsDeployed"/>. An engine of 0.7.0 names none.</summary>
-    public ImmutableArray<string> Deployed { get; init; } = [];
-
     /// <summary>The units that a deployment has given a new file, and whose <see cref="ServiceSettings.TrialRoute"/> must answer.</summary>
     public ImmutableArray<string> OnTrial { get; init; } = [];
 

@@ -9,18 +9,6 @@ namespace Coreutil.Fleet.Registry;
 // The writes of deployments, drains, moves and restarts.
 public sealed partial class EtcdRegistry
 {
-    public Task NoteForcedStopAsync(ForcedStop stop, CancellationToken cancel)
-    {
-        string json = JsonSerializer.Serialize(stop, OperationJson.Default.ForcedStop);
-        return keys.SetAsync(paths.ForcedStop(stop.Unit, stop.Machine), json, new(Ttl: ForcedStop.Kept), cancel);
-    }
-
-    public async Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel) =>
-    [
-        .. (await keys.ListFilesAsync(paths.ForcedStops, cancel)).OrderBy(node => node.ModifiedIndex)
-            .Select(node => OperationJson.TryRead(node.Value, OperationJson.Default.ForcedStop)).OfType<ForcedStop>(),
-    ];
-
     private const int Writers = 16;
 
     /// <summary>An operation that no engine has admitted in this time must not surprise anybody later.</summary>
@@ -49,6 +37,18 @@ public sealed partial class EtcdRegistry
 
     public Task SetAppAsync(IEnumerable<string> units, string app, CancellationToken cancel) =>
         Waiting.EachAsync(units, Writers, name => EchoAsync(keys.SetAsync(paths.App(name), app, new(), cancel), cancel));
+
+    public Task NoteForcedStopAsync(ForcedStop stop, CancellationToken cancel)
+    {
+        string json = JsonSerializer.Serialize(stop, OperationJson.Default.ForcedStop);
+        return keys.SetAsync(paths.ForcedStop(stop.Unit, stop.Machine), json, new(Ttl: ForcedStop.Kept), cancel);
+    }
+
+    public async Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel) =>
+    [
+        .. (await keys.ListFilesAsync(paths.ForcedStops, cancel)).OrderBy(node => node.ModifiedIndex)
+            .Select(node => OperationJson.TryRead(node.Value, OperationJson.Default.ForcedStop)).OfType<ForcedStop>(),
+    ];
 
     public Task MarkDeployedAsync(IEnumerable<string> units, CancellationToken cancel) =>
         Waiting.EachAsync(units, Writers, name => keys.SetAsync(paths.Deployed(name), "true", new(), cancel));

@@ -362,11 +362,6 @@ public static class RegistryJson
             json.WriteStrings("finished", assignment.Finished);
         }
 
-        if (!assignment.Deployed.IsEmpty)
-        {
-            json.WriteStrings("deployed", assignment.Deployed);
-        }
-
         if (!assignment.OnTrial.IsEmpty)
         {
             json.WriteStrings("onTrial", assignment.OnTrial);
@@ -400,7 +395,6 @@ public static class RegistryJson
     {
         Leaving = ReadNames(root, "leaving") ?? [],
         Finished = ReadNames(root, "finished") ?? [],
-        Deployed = ReadNames(root, "deployed") ?? [],
         Fenced = ReadNames(root, "fenced"),
         OnTrial = ReadNames(root, "onTrial") ?? [],
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],

@@ -20,24 +20,26 @@ public static class PreviousRelease
     /// <remarks>Its presence also tells a lease of coreutil from one of fleet 1.0.</remarks>
     public const string RevisionMember = "x-revision";
 
-    /// <summary>
-    /// True if a machine with this version refuses to scale or deploy a file with <c>Check=none</c>. Beside such a machine that line is
-    /// refused, and no deployment requests a route, because its user could not decline.
-    /// </summary>
-    public static bool RefusesCheckNone(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
-
     /// <summary>The second line of a proxy's unit. After a downgrade, the previous release cuts off an ingress without it.</summary>
     public const string ProxyUnitLine = "# Revision 7";
 
     /// <summary>Without this in the answer of <c>x-availability</c>, its fleetctl refuses <c>--isolated</c>.</summary>
     public const bool IsolatesPreviews = true;
 
+    /// <summary>
+    /// True if the version refuses to scale or deploy a file with <c>Check=none</c>. Beside such a machine that line is refused, and no
+    /// deployment requests a route, because its user could not decline.
+    /// </summary>
+    public static bool RefusesCheckNone(string version) => Has(version);
+
     /// <summary>True if a member of this version would admit workers, and give them units, without the limits of their token.</summary>
-    public static bool IgnoresGrants(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
+    public static bool IgnoresGrants(string version) => Has(version);
 
     /// <summary>True if a fleetd of this version would give a preview's data to the next unit, instead of setting it aside.</summary>
-    public static bool KeepsNoDataAside(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
+    public static bool KeepsNoDataAside(string version) => Has(version);
 
     /// <summary>Returns the version of a fleetd whose <c>x-availability</c> names none. Empty: it is older than the previous one.</summary>
     public static string VersionOfFleetd(bool? isolatesPreviews) => isolatesPreviews == true ? Version : "";
+
+    private static bool Has(string version) => ReleaseRule.ReleaseOf(version) == ReleaseRule.ReleaseOf(Version);
 }

@@ -98,7 +98,6 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         {
             Leaving = [.. published.Where(name => !names.Contains(name))],
             Finished = [.. finished.Order(StringComparer.Ordinal)],
-            Deployed = [.. units.Where(job => job.IsDeployed).Select(job => job.Name).Order(StringComparer.Ordinal)],
             Epoch = epoch,
         };
     }
@@ -110,7 +109,6 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         told is not null && told.OnTrial.SequenceEqual(wanted.OnTrial)
         && (told.IsStandby, told.Epoch, told.Disk, told.Reboot) == (wanted.IsStandby, wanted.Epoch, wanted.Disk, wanted.Reboot)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
-        && told.Deployed.SequenceEqual(wanted.Deployed)
         && (told.Fenced is { } fenced && wanted.Fenced is { } next ? fenced.SequenceEqual(next) : told.Fenced == wanted.Fenced)
         && told.Units.SequenceEqual(wanted.Units) && told.Copies.SequenceEqual(wanted.Copies) && wanted.Leaving.All(told.Leaving.Contains);
 
