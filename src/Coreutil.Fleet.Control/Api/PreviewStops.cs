@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
@@ -19,7 +20,7 @@ public static class PreviewStops
         string end = stopped.Deadline is { } deadline ? $"{deadline:u}" : "its end";
         string aside = string.Concat(stopped.Aside?.Select(data => $", and {data.Key} is set aside as {data.Value}") ?? []);
         return $"preview {stopped.App} {verb}, because {stopped.Stop!.Cause}. Its data stays until {end}{aside}. "
-            + $"Its next deployment brings it back, and 'fleetctl destroy --app {stopped.App}' deletes it";
+            + $"Its next deployment brings it back, and {Hint.ForApp(stopped.App, "destroy")} deletes it";
     }
 
     /// <summary>Returns the record of the preview after it has given way.</summary>

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 
 namespace Coreutil.Fleet.Admission.Guests;
 
@@ -66,7 +67,7 @@ internal sealed class GuestRule : IAdmissionRule
     private static Violation JudgeOwner(Sharing sharing, Proposal proposal)
     {
         string app = proposal.FindPreviewOf(sharing.Guest)!.App;
-        string text = $"{sharing}: change the preview, or run 'fleetctl destroy --app {app}'";
+        string text = $"{sharing}: change the preview, or run {Hint.ForApp(app, "destroy")}";
         bool isOfUpstream = !proposal.IsDeployment && sharing.Owner.Application.Used is null;
         return new(KeyOf(sharing), text, sharing.Owner.Name) { Weight = isOfUpstream ? Weight.Note : Weight.IfNew };
     }

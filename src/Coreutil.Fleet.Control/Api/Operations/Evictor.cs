@@ -100,7 +100,7 @@ internal sealed class Evictor(OperationContext context)
         }
 
         return $"the preview {one.Preview.App} has {place}, which Machine({old.Id}) is too old to set aside: "
-            + $"finish the upgrade, or run 'fleetctl destroy --app {one.Preview.App}'";
+            + $"finish the upgrade, or run {Hint.ForApp(one.Preview.App, "destroy")}";
     }
 
     /// <summary>The command waits in any case, so its next request repeats a stop that has failed.</summary>
