@@ -1,8 +1,5 @@
-using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Recovery;
-using Coreutil.Fleet.Registry.Data;
-using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Data;
