@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
+using Coreutil.Fleet.Jobs.Routes;
 
 namespace Coreutil.Fleet.Containers;
 
@@ -39,6 +41,24 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
         return $"{job.Service}: PublishPort={open} opens its Port= past {guards}: remove the line, or publish it on 127.0.0.1";
     }
 
+    /// <summary>
+    /// Returns each OUTER:INNER that a <c>-p</c> of the file opens on all addresses, unless the filter closes it. A single number does not
+    /// count, because it may be an argument of the container's program.
+    /// </summary>
+    public static IEnumerable<string> FindBareFlags(Job job)
+    {
+        var service = job.Requirements.Service;
+        int?[] ports = [service.EndpointPort == ServiceSettings.OwnPort ? SomePort : service.EndpointPort, service.PrimaryPort];
+        return
+            from option in UnitText.Read(job.Unit.Text)
+            let isOwnCommand = ContainerHosts.MakesNetwork(option)
+            where isOwnCommand || option is { Section: ContainerSection.Stored, Name: "PodmanArgs" }
+            from flag in PublishFlag().Matches($" {option.Value}")
+            where flag.Groups["outer"].Success && !flag.Groups["address"].Success
+            where !isOwnCommand || !ports.OfType<int>().Any(port => FindWays(job.Name, flag.Value, port).Any())
+            select $"{flag.Groups["outer"]}:{flag.Groups["inner"]}";
+    }
+
     /// <summary>Replaces <c>$PORT</c>.</summary>
     public static string Fill(string text, int port) => PortVariable().Replace(text, $"{port}");
 
@@ -68,14 +88,16 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
             ? FindInFlags(name, string.Concat(container.All("PublishPort").Select(line => $" -p {line}")), port)
             : Of(name, unitText, application, primaryPort);
 
+    private static UnitPort[] FindInFlags(string name, string unitText, int port) =>
+        FindWays(name, unitText, port).ToArray() is [_, ..] named ? named : [new(port), new(Outer: null, port)];
+
     /// <summary>The port may name either side of a <c>-p</c>.</summary>
-    private static UnitPort[] FindInFlags(string name, string unitText, int port)
+    private static IEnumerable<UnitPort> FindWays(string name, string unitText, int port)
     {
         string instance = Path.GetFileNameWithoutExtension(name).Split('@')[^1];
         string text = Fill(unitText, port).Replace("%i", instance, StringComparison.Ordinal);
         var published = PublishFlag().Matches(text).Select(flag => new UnitPort(Parse(flag.Groups["outer"]), Parse(flag.Groups["inner"])));
-        UnitPort[] named = [.. published.Where(one => one.Outer == port || one.Inner == port)];
-        return named.Length > 0 ? named : [new(port), new(Outer: null, port)];
+        return published.Where(one => one.Outer == port || one.Inner == port);
     }
 
     private static bool Publishes(string line, int inner)
@@ -91,7 +113,7 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
     [GeneratedRegex(@"(?<!\$)\$(\{PORT\}|PORT\b)")]
     private static partial Regex PortVariable();
 
-    [GeneratedRegex("""\s(-[dit]*p|--publish)[=\s\\"']*((\S*:)?(?<outer>[^\s:]*):)?(?<inner>[0-9]+)(/tcp)?(?![^\s"'\\])""")]
+    [GeneratedRegex("""\s(-[dit]*p|--publish)[=\s\\"']*((?<address>\S*:)?(?<outer>[^\s:]*):)?(?<inner>[0-9]+)(/tcp)?(?![^\s"'\\])""")]
     private static partial Regex PublishFlag();
 
     [GeneratedRegex(@"\A(?!127\.|\[::1\])(.*:)?(?<first>[0-9]+)(-(?<last>[0-9]+))?(/tcp)?\z")]

@@ -131,7 +131,7 @@ public static class XFleetWarnings
     private static string? FindMeant(UnitOption option)
     {
         string bare = WithoutOldPrefix(option.Name);
-        string? meant = ((string[])[bare == "Replicas" ? "Instances" : option.Name, bare, $"Machine{bare}"])
+        string? meant = ((string[])[Translate(bare) ?? option.Name, bare, $"Machine{bare}", $"Route{bare}"])
             .Select(name => Spelling.Nearest(name, XFleetTable.Names)).FirstOrDefault(name => name is not null);
         if (meant is not null)
         {
@@ -140,6 +140,14 @@ public static class XFleetWarnings
 
         return KnownSettings.HomeOf(option.Name) is { } home ? $"{option.Name}= belongs into [{home}], not into [{Section}]" : null;
     }
+
+    /// <summary>Returns our setting for the word of other products, or null.</summary>
+    private static string? Translate(string name) => name switch
+    {
+        "Replicas" => XFleetTable.Instances.Name,
+        "Auth" or "BasicAuth" or "RouteAuth" or "RouteBasicAuth" => XFleetTable.RoutePassword.Name,
+        _ => null,
+    };
 
     private static string WithoutOldPrefix(string name) =>
         name.Replace("X-Condition", "", StringComparison.Ordinal).Replace("X-", "", StringComparison.Ordinal);

@@ -8,7 +8,7 @@ namespace Coreutil.Fleetctl.Shipping;
 internal static partial class PrivateFiles
 {
     /// <summary>A file for a server may have its chain of certificates before the key.</summary>
-    private const int SearchedBytes = 16 << 10;
+    private const int LargestKey = 16 << 10;
 
     /// <summary>True for <c>.git</c>, the files of variables, and editors' copies of those.</summary>
     public static bool HasPrivateName(string name) => PrivateName().IsMatch(name);
@@ -18,20 +18,11 @@ internal static partial class PrivateFiles
 
     public static bool IsOwnerOnly(UnixFileMode mode) => (mode & (UnixFileMode.GroupRead | UnixFileMode.OtherRead)) == 0;
 
-    /// <summary>True for a private key in PEM under one of the usual names. The keys of a library's own tests are public.</summary>
+    /// <summary>True for a small file with a private key in PEM, under any name. The keys of a library's own tests are public.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public static bool IsKey(FileSystemInfo entry)
-    {
-        if (!KeyName().IsMatch(entry.Name) || InLibrary().IsMatch(entry.FullName) || FileKinds.Of(entry.FullName) != FileKind.Regular)
-        {
-            return false;
-        }
-
-        using var file = File.OpenRead(entry.FullName);
-        byte[] start = new byte[SearchedBytes];
-        int count = file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false);
-        return Encoding.Latin1.GetString(start, 0, count).Contains("PRIVATE KEY-----", StringComparison.Ordinal);
-    }
+    public static bool IsKey(FileSystemInfo entry) =>
+        entry is FileInfo { Length: <= LargestKey } && !InLibrary().IsMatch(entry.FullName)
+        && FileKinds.Of(entry.FullName) == FileKind.Regular && Key().IsMatch(File.ReadAllText(entry.FullName, Encoding.Latin1));
 
     // Editors keep their copies as #NAME#, .NAME.swp and NAME~.
     [GeneratedRegex(@"^\.git$|^[.#]*\.env|\.env([#~]|\.sw.)?$")]
@@ -40,8 +31,9 @@ internal static partial class PrivateFiles
     [GeneratedRegex(@"\.(example|sample|template|dist)$")]
     private static partial Regex Sample();
 
-    [GeneratedRegex(@"^id_|[._-]key$|\.pem$")]
-    private static partial Regex KeyName();
+    // A program that reads keys has the first line too, but not the second. JSON writes a line break as two characters.
+    [GeneratedRegex(@"PRIVATE KEY-----(\s|\\r|\\n)+([A-Za-z0-9+/]{40}|Proc-Type:)")]
+    private static partial Regex Key();
 
     [GeneratedRegex("/(node_modules|site-packages|vendor)/")]
     private static partial Regex InLibrary();

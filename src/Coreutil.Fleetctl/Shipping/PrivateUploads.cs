@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleetctl.Remarks;
 
@@ -6,8 +7,8 @@ namespace Coreutil.Fleetctl.Shipping;
 /// <summary>Finds the private files of an upload that no line <c>!NAME</c> of an ignore file confirms.</summary>
 internal static class PrivateUploads
 {
-    /// <summary>With a umask of 077, all files of a project are private.</summary>
-    private const int MostNamed = 100;
+    /// <summary>With a umask of 077 all files are private, and a longer list would hide the advice for that.</summary>
+    private const int MostNamed = 20;
 
     private const string Exposed = "other users of the machines could read";
     private const string AsSecret = "give it to the unit with 'fleetctl secret set'";
@@ -27,7 +28,7 @@ internal static class PrivateUploads
             $"Leave each out with its line in {IgnoreFileIn(tree.Root)}, and {AsSecret}:",
             .. named.Select(name => $"/{IgnoreRule.Escape(name)}"),
             $"To ship one, begin its line with !, as in !/{IgnoreRule.Escape(named[0])}",
-            "A file that is private only by its mode also passes after 'chmod a+r'.",
+            $"If only your umask has made them private, run: {ShellWord.Line("chmod -R a+rX", [Path.GetRelativePath(".", tree.Root)])}",
         ];
         return new(
             PlainText.Of($"{Exposed} these private files of {label}: {string.Join(", ", named)}{more}"),

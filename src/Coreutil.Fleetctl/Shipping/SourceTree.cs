@@ -24,7 +24,7 @@ public sealed class SourceTree
     public SourceTree(string root, string unitDirectory, CancellationToken cancel)
     {
         (Root, _cancel) = (root, cancel);
-        AddDirectory(prefix: "", IgnoreRule.ReadAbove(root, unitDirectory));
+        AddDirectory(prefix: "", IgnoreRule.ReadAbove(root, unitDirectory), isInsidePrivate: false);
         if (Entries.TrueForAll(entry => entry.Type == TarEntryType.Directory))
         {
             throw new IOException($"{root} has no file to ship: build the program, or check {IgnoreRule.FileName}");
@@ -64,7 +64,8 @@ public sealed class SourceTree
         return false;
     }
 
-    private void AddDirectory(string prefix, IgnoreRule[] inherited)
+    /// <param name="isInsidePrivate">Only its owner may read the directory or one above it. That one stands for the modes in it.</param>
+    private void AddDirectory(string prefix, IgnoreRule[] inherited, bool isInsidePrivate)
     {
         var directory = new DirectoryInfo(Path.Join(Root, prefix));
         IgnoreRule[] rules = [.. inherited, .. IgnoreRule.ReadIn(directory.FullName)];
@@ -96,8 +97,9 @@ public sealed class SourceTree
                 Decomposed.Add(name);
             }
 
-            bool isUndecided = rule is null && found is { Exists: true, LinkTarget: null };
-            bool looksPrivate = isUndecided && (PrivateFiles.IsOwnerOnly(found.UnixFileMode) || PrivateFiles.IsKey(found));
+            bool isPlain = found is { Exists: true, LinkTarget: null };
+            bool isOwnerOnly = isPlain && PrivateFiles.IsOwnerOnly(found.UnixFileMode);
+            bool looksPrivate = rule is null && isPlain && ((isOwnerOnly && !isInsidePrivate) || PrivateFiles.IsKey(found));
             if (looksPrivate && (isDirectory || FileKinds.Of(found.FullName) == FileKind.Regular))
             {
                 Exposed.Add(isDirectory ? $"{name}/" : name);
@@ -106,7 +108,7 @@ public sealed class SourceTree
             if (isDirectory)
             {
                 Add(new(name, TarEntryType.Directory, IsExecutable: true));
-                AddDirectory($"{name}/", rules);
+                AddDirectory($"{name}/", rules, isInsidePrivate || isOwnerOnly);
             }
             else
             {

@@ -28,9 +28,13 @@ public static partial class ContainerHosts
     /// <summary>Such a name needs no quotes in a command or a script.</summary>
     internal static bool IsName(string name) => name.Length > 0 && name.All(one => char.IsAsciiLetterOrDigit(one) || "-_.".Contains(one));
 
+    /// <summary>True for a command that creates a container with a network of its own.</summary>
+    internal static bool MakesNetwork(UnitOption option) =>
+        option.Name.StartsWith("Exec", StringComparison.Ordinal) && MakesNetwork(option.Value);
+
     public static UnitOption AddTo(UnitOption option, IEnumerable<Connection> connections)
     {
-        if (!option.Name.StartsWith("Exec", StringComparison.Ordinal) || !MakesNetwork(option.Value))
+        if (!MakesNetwork(option))
         {
             return option;
         }

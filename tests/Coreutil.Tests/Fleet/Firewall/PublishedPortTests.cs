@@ -36,6 +36,32 @@ public sealed class PublishedPortTests
     [InlineData("${ADDRESS}:80:80")]
     public void Any_address_is_enough(string value) => Assert.Null(Judge($"PublishPort={value}"));
 
+    [Theory]
+    [InlineData("-p 5432:5432 db", "", "5432:5432")]
+    [InlineData("--publish=90%i:80 db", "", "90%i:80")]
+    [InlineData("-p ${PORT}:80 -p 5432:5432 db", "Port=auto", "5432:5432")]
+    [InlineData("-p ${PORT}:80 db", "Port=auto", null)]
+    [InlineData("-p 90%i:80 db", "Port=90%i", null)]
+    [InlineData("-p ${COREOS_PRIVATE_IPV4}:81:80 -p [::1]:82:80 db", "", null)]
+    [InlineData("db httpd -p 80", "", null)]
+    [InlineData("--network host -p 81:80 db", "", null)]
+    public void A_deployed_command_of_an_engine_names_the_address_too(string words, string settings, string? ports)
+    {
+        var job = Unit("db@1", $"[Service]\nExecStart=/usr/bin/docker run {words}\n[X-Fleet]\n{settings}\n");
+
+        string? refusal = _cluster.Judge(ProposalKind.Deployment, job).Refusal;
+
+        Assert.Equal(ports, refusal is null ? null : Regex.Match(refusal, @"-p 127\.0\.0\.1:(\S+)").Groups[1].Value);
+        Assert.Null(_cluster.Judge(ProposalKind.Command, job).Refusal);
+    }
+
+    [Fact]
+    public void A_further_flag_of_a_container_is_no_way_around()
+    {
+        Assert.Matches("write -p 127.0.0.1:81:80 ", Judge("PodmanArgs=-p 81:80"));
+        Assert.Null(Judge("PodmanArgs=-p 127.0.0.1:81:80"));
+    }
+
     [Fact]
     public void A_start_is_refused_like_a_deployment() =>
         Assert.NotNull(_cluster.Judge(ProposalKind.Command, Unit("db", Container(Bare))).Refusal);

@@ -81,7 +81,7 @@ public sealed class BuildFileTests : IDisposable
     public async Task A_line_of_the_refusal_ends_it_for_a_private_key(string key, string line)
     {
         Directory.CreateDirectory($"{_project}/tls");
-        await File.WriteAllTextAsync($"{_project}/{key}", "-----BEGIN PRIVATE KEY-----\n");
+        await File.WriteAllTextAsync($"{_project}/{key}", Shipping.PrivateUploadTests.Key);
         await File.WriteAllTextAsync($"{_project}/tls/ca.pem", "-----BEGIN CERTIFICATE-----\n");
         await File.WriteAllTextAsync($"{_project}/Dockerfile", "FROM base\nCOPY . /www\n");
 

@@ -10,7 +10,10 @@ namespace Coreutil.Tests.Applets.Fleetctl.Shipping;
 // docs/reference/fetch.md, "Private files".
 public sealed class PrivateUploadTests : IDisposable
 {
-    private const string Key = "-----BEGIN OPENSSH PRIVATE KEY-----\n";
+    internal const string Key = $"{Heading}\n{Digits}\n";
+
+    private const string Heading = "-----BEGIN OPENSSH PRIVATE KEY-----";
+    private const string Digits = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
     private const string Service = "[Service]\nExecStart=/bin/true\n[X-Fleet]\n";
     private const string Container = "[Container]\nImage=a\n";
 
@@ -22,6 +25,8 @@ public sealed class PrivateUploadTests : IDisposable
     [InlineData(".npmrc", "", true)]
     [InlineData("keys/id_rsa", Key, false)]
     [InlineData("!odd [1].key", Key, false)]
+    [InlineData("github_deploy", $"{Heading}\r\n{Digits}\r\n", false)]
+    [InlineData("account.json", $"{{\"private_key\": \"{Heading}\\n{Digits}\"}}", false)]
     [InlineData("#token ", "", true)]
     public void Each_line_of_the_refusal_ends_it_for_a_file_in_a_directory(string name, string text, bool isOwnerOnly)
     {
@@ -35,6 +40,19 @@ public sealed class PrivateUploadTests : IDisposable
             Write("app/.fleetignore", $"{line}\n");
             Assert.Empty(Find("a.service", $"{Service}Fetch=./app"));
         }
+    }
+
+    [Fact]
+    public void A_private_directory_stands_for_the_modes_in_it_but_not_for_a_key()
+    {
+        Write("app/lib/a.js", "", isOwnerOnly: true);
+        File.SetUnixFileMode($"{_root}/app/lib", Disk.Private | UnixFileMode.UserExecute);
+
+        Assert.EndsWith("of ./app: lib/", Assert.Single(Find("a.service", $"{Service}Fetch=./app")).Text, StringComparison.Ordinal);
+        Write("app/.fleetignore", "!/lib/\n");
+        Assert.Empty(Find("a.service", $"{Service}Fetch=./app"));
+        Write("app/lib/key", Key);
+        Assert.Single(Find("a.service", $"{Service}Fetch=./app")).Text.Says("lib/key");
     }
 
     [Theory]
@@ -71,7 +89,7 @@ public sealed class PrivateUploadTests : IDisposable
     {
         Write("app/ca.pem", "-----BEGIN CERTIFICATE-----\n");
         Write("app/node_modules/tls/test.key", Key);
-        Write("app/parser.js", Key);
+        Write("app/parser.js", $"const heading = '{Heading}';\n");
         Write(".env.example", "");
         Write("conf", "");
 

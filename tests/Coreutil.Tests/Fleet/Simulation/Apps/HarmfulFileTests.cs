@@ -16,6 +16,8 @@ public sealed class HarmfulFileTests : IDisposable
     [InlineData("Service", "Usr=nobody", "did you mean User=?")]
     [InlineData("X-Fleet", "Bakup=vault", "did you mean Backup=?")]
     [InlineData("Service", "Bakup=vault", "did you mean Backup= in [X-Fleet]?")]
+    [InlineData("X-Fleet", "Password=team", "did you mean RoutePassword=?")]
+    [InlineData("X-Fleet", "BasicAuth=team", "did you mean RoutePassword=?")]
     [InlineData("Unit", "Usr=nobody", "unknown setting Usr=")]
     [InlineData("X-Fleet", "Usr=nobody", "unknown setting Usr=")]
     [InlineData("Service", "OnCalendar=daily", "unknown setting OnCalendar=")]
