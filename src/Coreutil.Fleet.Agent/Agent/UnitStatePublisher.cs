@@ -153,7 +153,7 @@ public sealed class UnitStatePublisher(
 
     /// <summary>True if the unit has crashed or fails its check, by its last published state.</summary>
     public bool IsFailing(string name) => _published.TryGetValue(name, out var last) && last.Content.State
-        is { IsInCrashLoop: true } or { TroubleCode: TroubleCode.CheckFailed } or { State.Activity: Activity.Failed }
+        is { IsInCrashLoop: true } or { TroubleCode: TroubleCode.CheckFailed or TroubleCode.RouteBroken } or { State.Activity: Activity.Failed }
         or { State: { SubState: "auto-restart", IsRestartClean: false } };
 
     /// <summary>Publishes the first state of a unit before its start, so that no engine schedules it to another machine.</summary>

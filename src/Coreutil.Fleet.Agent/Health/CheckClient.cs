@@ -17,6 +17,11 @@ internal sealed record CheckResult(CheckOutcome Outcome, string? Text = null, bo
 {
     /// <summary>Nothing listens on the port.</summary>
     public bool IsRefused { get; init; }
+
+    /// <summary>The status was 500. A program that is starting, or a proxy in front of it, answers with another one.</summary>
+    public bool IsInternalError => Text == DescribeStatus(500);
+
+    public static string DescribeStatus(int status) => $"status {status}";
 }
 
 /// <summary>Makes the requests of checks.</summary>
@@ -67,8 +72,9 @@ internal sealed class CheckClient(TimeProvider time) : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static CheckResult Judge(int status) =>
-        status is >= 200 and < 400 ? new(CheckOutcome.Passed, IsRedirect: status >= 300) : new(CheckOutcome.BadStatus, $"status {status}");
+    private static CheckResult Judge(int status) => status is >= 200 and < 400
+        ? new(CheckOutcome.Passed, IsRedirect: status >= 300)
+        : new(CheckOutcome.BadStatus, CheckResult.DescribeStatus(status));
 
     /// <summary>A program may hide the path of its check from visitors, so a 4xx passes if a request without their headers does.</summary>
     private async Task<CheckResult> VisitAsync(CheckTarget target, Route route, CancellationToken cancel)

@@ -42,6 +42,7 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
     private const int FailuresPerInspection = 3;
 
     private static readonly TimeSpan _frozenAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _brokenAfter = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan _extraTime = TimeSpan.FromMinutes(1);
 
     /// <summary>The first request for a page may compile it, or fill a cache.</summary>
@@ -52,6 +53,7 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
     private bool _hasPassed;
     private long _answeredAt;
     private long? _stalledSince;
+    private long? _erringSince;
     private long _latePassEnd;
     private PortState? _port;
 
@@ -122,6 +124,7 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
         _answeredAt = time.GetTimestamp();
         bool isStalled = result.Outcome == CheckOutcome.TimedOut && port is { IsStalled: true };
         _stalledSince = isStalled ? _stalledSince ?? _answeredAt : null;
+        _erringSince = result.IsInternalError ? _erringSince ?? _answeredAt : null;
         if (result.Outcome == CheckOutcome.Passed)
         {
             (_failures, _errors, _hasPassed, _port) = (0, 0, true, null);
@@ -139,7 +142,9 @@ internal sealed class CheckHistory(CheckTarget target, TimeProvider time)
             var trial = NextTarget.Trial;
             string asked = trial is null ? $"its check {target.Url.AbsoluteUri}" : $"the check of its route {trial}";
             string text = $"fails {asked}: {result.Text}{Explain(result, withdrawal, isTrial: trial is not null)}";
-            Verdict = new(new(TroubleCode.CheckFailed, text), withdrawal) { PassesLate = _answeredAt < _latePassEnd };
+            bool isBroken = trial is not null && _erringSince is { } since && time.GetElapsedTime(since) >= _brokenAfter;
+            var code = isBroken ? TroubleCode.RouteBroken : TroubleCode.CheckFailed;
+            Verdict = new(new(code, text), withdrawal) { PassesLate = _answeredAt < _latePassEnd };
         }
     }
 

@@ -68,6 +68,12 @@ public sealed class JournalMasks(
         return isFileOfVariables ? EnvironmentText.ParseFile(text).Where(one => !NamesUser(one.Key)).Select(one => one.Value) : [text];
     }
 
+    /// <summary>A driver takes its URL apart, and may print the password alone.</summary>
+    private static string[] WithPassword(string value) =>
+        Uri.TryCreate(value, UriKind.Absolute, out var url) && url.UserInfo.Split(':', 2) is [_, var password]
+            ? [value, password, Uri.UnescapeDataString(password)]
+            : [value];
+
     /// <summary>A user such as postgres is no secret, and its name is a part of the paths and programs in each line.</summary>
     private static bool NamesUser(string variable) => variable.Split('_')[^1] is "USER" or "USERNAME";
 
@@ -98,7 +104,7 @@ public sealed class JournalMasks(
         {
             var known = Take(unit);
             known.Versions.Add(version);
-            foreach (var (index, text) in ListValues(version, value, needs).Index())
+            foreach (var (index, text) in ListValues(version, value, needs).SelectMany(WithPassword).Index())
             {
                 known.Mask.Set($"{version} {index}", text);
             }

@@ -109,8 +109,13 @@ internal sealed class StepHealth(Deployment deployment, ClusterState state)
         return FirstOf(
             from id in PlacesOf(job, step.Machine)
             where job.Version.On(id ?? "") == step.To && !_restarts.AreAllowed(job, id, IsNew(step)) && !HasFinished(job, id)
-            select Describe(ReasonCode.UnitFailed, job, id, WithFirewall(job, id, Readiness.FindFailure(state, job, id))));
+            let failure = Readiness.FindFailure(state, job, id) ?? FindBrokenRoute(step, job, id)
+            select Describe(ReasonCode.UnitFailed, job, id, WithFirewall(job, id, failure)));
     }
+
+    /// <summary>Visitors may wait for the old version. A new service gets the whole timeout, in which its database can start.</summary>
+    private string? FindBrokenRoute(DeployStep step, Job job, string? machineId) =>
+        ReplacesRunning(step) && state.StateOf(job, machineId) is { TroubleCode: TroubleCode.RouteBroken } broken ? broken.Trouble : null;
 
     /// <summary>The earlier result of a job says nothing about a step that does not run it.</summary>
     private Job? FindJob(DeployStep step)

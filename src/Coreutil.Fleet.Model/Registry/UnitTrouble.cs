@@ -11,6 +11,9 @@ public enum TroubleCode
     Other,
     CheckPending,
     CheckFailed,
+
+    /// <summary>The route on trial has answered with status 500 for so long that the program is no longer starting.</summary>
+    RouteBroken,
     ContainerMissing,
     ContainerNotHealthy,
     ScheduleIgnored,

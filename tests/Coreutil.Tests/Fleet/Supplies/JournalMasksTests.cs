@@ -41,6 +41,18 @@ public sealed class JournalMasksTests : ISecretSource, IDisposable
         Assert.True((await masks.FindAsync("other.service", RegistrySnapshot.Empty, Cancel)).IsEmpty);
     }
 
+    [Fact]
+    public async Task The_password_of_a_URL_is_hidden_by_itself_too()
+    {
+        _values["k-1"] = "postgres://shop:p%40ssword@db/shop";
+        var masks = NewMasks();
+        masks.Remember("web.service", await ProvideAsync("k-1"));
+
+        var mask = await masks.FindAsync("web.service", RegistrySnapshot.Empty, Cancel);
+
+        Assert.Equal("shop: *** or ***", mask.Hide("shop: p%40ssword or p@ssword"));
+    }
+
     [Theory]
     [InlineData(23, false, "***")]
     [InlineData(25, true, "***")]

@@ -36,6 +36,18 @@ public sealed class RouteTrialTests : IDisposable
     }
 
     [Fact]
+    public void A_single_instance_is_back_long_before_the_timeout()
+    {
+        _fleet.Type(Deploy("web", "v1", ""));
+
+        var (exit, _) = _fleet.Begin(Deploy("web", "errs", ""));
+        _fleet.Pass(60);
+
+        Assert.True(exit is { IsCompleted: true, Result: 1 });
+        Assert.Equal("web=v1", _fleet.Programs());
+    }
+
+    [Fact]
     public void A_first_deployment_that_answers_500_fails_until_its_file_declines_the_check()
     {
         _fleet.Expect(1, Deploy("web", "errs", Quick)).Says("status 500");
