@@ -10,6 +10,7 @@ namespace Coreutil.Etcd.Server.Auth;
 internal sealed class KeyLimits(UnitKeys keys, Caller caller, ImmutableArray<KeyGrant> grants)
 {
     private const int LongestAdvice = 200;
+    private const int ShortestId = 12;
 
     /// <summary>The caller is a deployed program, or may be one.</summary>
     public bool IsConfined => !grants.IsEmpty;
@@ -57,14 +58,17 @@ internal sealed class KeyLimits(UnitKeys keys, Caller caller, ImmutableArray<Key
         return isFree ? null : reasons.FirstOrDefault(reason => reason is not null);
     }
 
-    /// <summary>Returns the longest value of <c>Keys=</c> that covers the range, and needs no quotes.</summary>
+    /// <summary>Returns the longest value of <c>Keys=</c> that covers the range, needs no quotes, and holds for the next run.</summary>
     private static string PrefixFor(KeyRange range)
     {
         byte[] start = range.IsOneKey ? range.Start : range.CommonPrefix;
         string text = start.Length == 0 ? "/" : TreeKeys.TextOf(start);
         string[] names = text[..Math.Min(text.Length, LongestAdvice)].Split('/')[1..];
         bool endsWithName = range.IsOneKey && text.Length <= LongestAdvice;
-        return "/" + string.Join('/', names.SkipLast(endsWithName ? 0 : 1).TakeWhile(IsPlain));
+        return "/" + string.Join('/', names.SkipLast(endsWithName ? 0 : 1).TakeWhile(name => IsPlain(name) && !IsId(name)));
+
+        // A lock, for one, has the ID of its lease in its key.
+        static bool IsId(string name) => name.Length >= ShortestId && name.All(letter => char.IsAsciiHexDigit(letter) || letter == '-');
 
         static bool IsPlain(string name) =>
             name is not ("" or "." or "..") && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.' or ':');

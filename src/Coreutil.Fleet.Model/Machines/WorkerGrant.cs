@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Machines;
 
 /// <summary>What a token gives to the workers that it admits. It is kept in the roster, so such a worker cannot change it.</summary>
 /// <param name="Metadata">Pairs <c>k=v</c> with commas between them. They replace the metadata that the worker publishes.</param>
-/// <param name="Apps">Patterns with commas between them. The worker may get the secrets and uploads of these applications.</param>
+/// <param name="Apps">Patterns with commas between them. The worker may get the secrets, uploads and data of these applications.</param>
 public sealed record WorkerGrant(string Metadata, string Apps)
 {
     /// <summary>The pattern for all units, also those without an application.</summary>

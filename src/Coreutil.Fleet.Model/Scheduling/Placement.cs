@@ -98,22 +98,27 @@ public static class Placement
         job.Requirements.FirstUnmetMetadata(machine.Metadata) is not null || (job.Requirements.NeedsMember && !machine.IsMember)
         || FindLackOfTrust(job, machine) is not null;
 
-    /// <summary>Returns why the machine's token keeps it from the secrets and uploads of the job, or null.</summary>
-    public static string? FindLackOfTrust(Job job, MachineState machine) => FindLackOfTrust(job.Application, job.App, machine);
+    /// <summary>Returns why the machine's token keeps it from the secrets, uploads and data of the job, or null.</summary>
+    public static string? FindLackOfTrust(Job job, MachineState machine) => FindLackOfTrust(job.Requirements, job.App, machine);
 
     /// <inheritdoc cref="FindLackOfTrust(Job, MachineState)"/>
-    public static string? FindLackOfTrust(ApplicationSettings needs, string? app, MachineState machine)
+    public static string? FindLackOfTrust(XFleetRequirements unit, string? app, MachineState machine)
     {
-        if (machine.Grant is not { } grant || grant.Names(app))
+        if (machine.Grant is not { } grant || grant.Names(app) || NameEntrusted(unit) is not { } thing)
         {
             return null;
         }
 
-        bool hasSecrets = !needs.Credentials.IsEmpty || needs.Logins.Any();
         string option = $"--app {app ?? $"'{WorkerGrant.AllApps}'"}";
-        return hasSecrets || needs.Uploads.Any()
-            ? $"its token gives it no {(hasSecrets ? "secret" : "upload")} of this unit: it needs a token that was created with {option}"
-            : null;
+        return $"its token gives it no {thing} of this unit: it needs a token that was created with {option}";
+
+        static string? NameEntrusted(XFleetRequirements unit) => unit switch
+        {
+            _ when !unit.Application.Credentials.IsEmpty || unit.Application.Logins.Any() => "secret",
+            _ when unit.Application.Uploads.Any() => "upload",
+            { IsSticky: true } => "data",
+            _ => null,
+        };
     }
 
     /// <summary>True if a pattern of either job matches the other. A unit never conflicts with its own stand-in.</summary>

@@ -42,7 +42,8 @@ internal sealed class DashboardHandler(FleetApiClient api, BrowserPass pass)
             return;
         }
 
-        http.Request.Path = new(path);
+        // fleetd gives the page only to a client that asks for HTML. Here nothing else has that path.
+        (http.Request.Path, http.Request.Headers.Accept) = (new(path), "text/html");
         if (!await WebPage.TryAnswerAsync(http))
         {
             await AnswerApiAsync(http, path);

@@ -94,7 +94,7 @@ internal sealed class ImagesHandler(
             .. from machine in snapshot.Machines.Values
                where unit.IsMetBy(machine.Id) && unit.FirstUnmetMetadata(machine.Metadata) is null
                where machine.IsMember || !unit.NeedsMember
-               where Placement.FindLackOfTrust(unit.Application, app, machine) is null
+               where Placement.FindLackOfTrust(unit, app, machine) is null
                where Placement.FindLackOfEngine(unit.Application.Container, machine) is null
                orderby isMember(machine.Id) descending, homes.Contains(machine.Id) descending, machine.Id == machineId descending
                select machine,

@@ -30,7 +30,7 @@ internal sealed class TokenCommand(
 
     private readonly Option<string[]> _apps = new("--app")
     {
-        Description = "an application whose secrets and uploads its workers may get. Repeat it, or use * in a name",
+        Description = "an application whose secrets, uploads and data its workers may get. Repeat it, or use * in a name",
         DefaultValueFactory = _ => [],
     };
 
@@ -71,8 +71,8 @@ internal sealed class TokenCommand(
         await context.Error.WriteLineAsync(
             $"The token {stored.Id} admits workers until {JsonOutput.Show(stored.Expires)}. Keep it secret. It is shown only now.");
         await context.Error.WriteLineAsync(grant.Apps.Length == 0
-            ? "Its workers get no unit with a secret or an upload. For those, create a token with --app NAME."
-            : $"Its workers may get the secrets and uploads of {grant.Apps}.");
+            ? "Its workers get no unit that is sticky, or has a secret or an upload. For those, create a token with --app NAME."
+            : $"Its workers may get the secrets, uploads and data of {grant.Apps}.");
         return !_output.IsJson(parsed) ? $"{command}\n" : JsonOutput.OfObject(json =>
         {
             json.WriteString("id", stored.Id);

@@ -124,6 +124,8 @@ public sealed partial class DashboardTests : IAsyncDisposable
 
     private async Task<Uri> StartCommandAsync(NodeRequest node)
     {
+        using var api = ApiOf(node);
+        await api.UntilServingAsync(machine => machine.Id == IdOf(node));
         var printed = new SharedText();
         string[] words = ["coreutil", "fleetctl", $"--endpoint={NodeRequest.FleetSocketIn(node.DataDirectory)}", "dashboard"];
         _command = Multicall.RunAsync(AppletTable.All, Context(printed, printed), [.. words], _interrupt.Token);

@@ -27,12 +27,13 @@ public sealed class GrantTests : IAsyncDisposable
     [InlineData("", "shop", $"Fetch=https://files.example/a {Sum}", true)]
     [InlineData("", "shop", $"Fetch=https://files.example/a {Sum} login=pw", false)]
     [InlineData("", "shop", $"Fetch=cluster:a {Sum}", false)]
+    [InlineData("blog", "shop", "Sticky=strict", false)]
     [InlineData("blog,shop", "shop", Secret, true)]
     [InlineData("shop", "shop-pr-1", Secret, false)]
     [InlineData("shop-pr-*", "shop-pr-1", Secret, true)]
     [InlineData("shop", null, Secret, false)]
     [InlineData("*", null, Secret, true)]
-    public void A_unit_with_a_secret_or_an_upload_needs_a_token_that_names_its_application(
+    public void A_unit_with_a_secret_an_upload_or_data_needs_a_token_that_names_its_application(
         string apps, string? app, string demands, bool fits)
     {
         var job = SketchedCluster.Unit("web", $"[Service]\nExecStart=/a\n[X-Fleet]\n{demands}\n", app);
