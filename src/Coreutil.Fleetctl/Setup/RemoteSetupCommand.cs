@@ -156,7 +156,9 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         string?[] lines = [plan.FindWrongOption(), .. ofLogins, .. findings.Where(one => one.IsFault).Select(one => $"{one}")];
         string[] faults = [.. lines.OfType<string>()];
         string? commands = Finding.FormatCommands(findings);
-        string advice = commands is null ? "" : $"This command on your computer makes the needed changes:\n{commands}\n";
+        bool mendsAll = faults.Length == findings.Count(one => one is { IsFault: true, Commands: not [] });
+        string changes = mendsAll ? "the needed changes" : "only some of the needed changes";
+        string advice = commands is null ? "" : $"This command on your computer makes {changes}:\n{commands}\n";
         if (faults.Length > 0)
         {
             await _error.WriteLineAsync($"{string.Join('\n', faults)}\n{advice}Nothing was changed.");
