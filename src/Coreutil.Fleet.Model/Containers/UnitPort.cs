@@ -17,9 +17,13 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
     /// <summary>Tells that the filter cannot close the unit's port before it starts, or returns null.</summary>
     public static string? FindGap(Job job)
     {
-        int? port = job.Requirements.Service.EndpointPort;
-        var ways = Of(job.Name, job.Unit.Text, job.Application, port == ServiceSettings.OwnPort ? SomePort : port);
-        if (ways.All(way => way.Outer is not null))
+        if (job.Application is not { HasOwnNetwork: true, Container: null } || SamplePortOf(job) is not { } port)
+        {
+            return null;
+        }
+
+        // One such flag is enough, because a further one may be an argument of the container's program.
+        if (FindWays(job.Name, job.Unit.Text, port).Any(way => way.Outer is not null))
         {
             return null;
         }
@@ -47,8 +51,7 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
     /// </summary>
     public static IEnumerable<string> FindBareFlags(Job job)
     {
-        var service = job.Requirements.Service;
-        int?[] ports = [service.EndpointPort == ServiceSettings.OwnPort ? SomePort : service.EndpointPort, service.PrimaryPort];
+        int?[] ports = [SamplePortOf(job), job.Requirements.Service.PrimaryPort];
         return
             from option in UnitText.Read(job.Unit.Text)
             let isOwnCommand = ContainerHosts.MakesNetwork(option)
@@ -87,6 +90,9 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
         primaryPort is { } port && application is { HasOwnNetwork: true, Container: { } container }
             ? FindInFlags(name, string.Concat(container.All("PublishPort").Select(line => $" -p {line}")), port)
             : Of(name, unitText, application, primaryPort);
+
+    private static int? SamplePortOf(Job job) =>
+        job.Requirements.Service.EndpointPort is var port && port == ServiceSettings.OwnPort ? SomePort : port;
 
     private static UnitPort[] FindInFlags(string name, string unitText, int port) =>
         FindWays(name, unitText, port).ToArray() is [_, ..] named ? named : [new(port), new(Outer: null, port)];

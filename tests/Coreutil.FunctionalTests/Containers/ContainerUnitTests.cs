@@ -170,7 +170,7 @@ public sealed class ContainerUnitTests
             set -e; mkdir /busy; cd /busy
             printf '%s\n' [Container] Image={Registry}/db 'Exec=sleep 1d' StopTimeout=1 [X-Fleet] ImageLogin=registry >box.container
             printf '%s\n' [Service] "ExecStart=/bin/sh -c 'trap \"\" TERM; sleep 1d'" TimeoutStopSec=1 >plain.service
-            fleetctl deploy --wait 1s /busy
+            fleetctl deploy --wait 1s /busy/*
             """);
         await SaysAsync("fleetctl restart plain 2>&1", "plain.service on", "raise TimeoutStopSec=");
         await SaysAsync("fleetctl unload box plain 2>&1", "raise StopTimeout=", "raise TimeoutStopSec=");

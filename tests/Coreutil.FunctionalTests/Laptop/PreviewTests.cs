@@ -27,7 +27,7 @@ public sealed class PreviewTests
 
     // The volumes of the preview a-b and of the application a get the same names, on a machine with each engine.
     private const string Rivals = """
-        set -e; mkdir /a /a-b
+        set -ef; mkdir /a /a-b
         for role in member worker; do
           box() { printf '%s\n' [Container] Image=localhost/box StopTimeout=0 "$@" [X-Fleet] MachineMetadata=role=$role; }
           box "Volume=$role:/data" 'Exec=/busybox sleep 9999' >/a-b/$role.container

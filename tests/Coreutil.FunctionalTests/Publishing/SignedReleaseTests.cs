@@ -58,7 +58,7 @@ public sealed class SignedReleaseTests : IAsyncLifetime
         Assert.EndsWith("1.10.0\n", ReadInstalled(script), StringComparison.Ordinal);
         Assert.Contains("Surveying", setup.Output, StringComparison.Ordinal);
         bool hasKey = source.Contains("--public-key", StringComparison.Ordinal);
-        string said = hasKey ? "1.10.0 is signed by" : "WARNING: without --public-key";
+        string said = hasKey ? "1.10.0 is signed by" : "Note: without --public-key";
         Assert.Contains(said, setup.Output + setup.Error, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFileSystemEntries(_directory["tmp"]));
     }

@@ -77,6 +77,7 @@ public sealed class PrivatePortRulesTests
     [InlineData("-p 5432", "5432", false, false)]
     [InlineData("-p ${PORT}:5432", "5432", true, false)]
     [InlineData("-p ${PORT}:5432", "auto", true, false)]
+    [InlineData("-p ${PORT}:5432 image -p 5432", "5432", true, false)]
     public void A_port_that_only_the_running_container_tells_is_refused_in_a_new_file(string flags, string port, bool isOn, bool isGap)
     {
         var facts = FactsOf(Native with { PublicIp = "10.0.0.1", HasPrivatePorts = isOn, PortFilter = new(Applied: _on.Mark) });
