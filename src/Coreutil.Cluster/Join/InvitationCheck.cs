@@ -11,7 +11,7 @@ internal static class InvitationCheck
     /// <summary>Returns the reasons why these machines would make the cluster less safe.</summary>
     /// <param name="command">The applet that invites.</param>
     /// <exception cref="JoinException">The cluster cannot admit them.</exception>
-    public static async Task<string[]> WarnAsync(
+    public static async Task<string[]> JudgeAsync(
         ClusterDirectory cluster, ClusterStore store, Offer offer, int machines, string command, CancellationToken cancel)
     {
         if (store.Own.IsWorker)
@@ -33,14 +33,14 @@ internal static class InvitationCheck
         {
             var members = await new ClusterHealth(store.Http).CheckAsync(cancel);
             string[] ill = [.. members.Where(one => !one.Report.IsHealthy).Select(one => one.Member.PeerHost)];
-            return [.. WarnOfMembers(members.Length, ill, machines, command)];
+            return [.. JudgeMembers(members.Length, ill, machines, command)];
         }
 
         bool hasOwnRights = offer is { IsWorker: true, Etcd: { } etcd } && etcd.User == cluster.Etcd!.User;
         return hasOwnRights ? ["the worker gets this machine's rights in etcd: --etcd-user gives it a user of its own"] : [];
     }
 
-    internal static IEnumerable<string> WarnOfMembers(int members, string[] ill, int added, string command)
+    internal static IEnumerable<string> JudgeMembers(int members, string[] ill, int added, string command)
     {
         int total = members + added;
         int spare = total - ill.Length - ((total / 2) + 1);

@@ -152,7 +152,7 @@ public sealed partial class InvitationSocket : IAsyncDisposable
     /// <summary>Returns the command, and a line for each warning.</summary>
     private async Task<string> InviteAsync(Offer offer, CancellationToken cancel)
     {
-        string[] warnings = await InvitationCheck.WarnAsync(_cluster, _store, offer, machines: 1, "node", cancel);
+        string[] warnings = await InvitationCheck.JudgeAsync(_cluster, _store, offer, machines: 1, "node", cancel);
         await OpenAsync(cancel);
         return string.Join('\n', [_request.CommandToJoin(await _port.InviteAsync(offer, cancel)), .. warnings]);
     }

@@ -44,7 +44,7 @@ public sealed class SetupInvitations : IAsyncDisposable
             await ExternalStore.TryAsync(given, _store.Paths.Root, cancel);
         }
 
-        return await InvitationCheck.WarnAsync(_cluster, _store, _offer, machines, "setup", cancel);
+        return await InvitationCheck.JudgeAsync(_cluster, _store, _offer, machines, "setup", cancel);
     }
 
     /// <summary>Invites one machine, and returns the command for it.</summary>

@@ -34,7 +34,7 @@ public sealed class WorkerTokens(ClusterPlace place, ClusterStore store, TimePro
 
         // A node registers its key just after its start. The check names a member that never does.
         await UntilAsync(async () => (await store.Roster.ReadAsync(cancel)).Hosts.ContainsKey(store.Own.Id), cancel);
-        await InvitationCheck.WarnAsync(place.Files, store, new(IsWorker: true), machines: 1, place.Applet, cancel);
+        await InvitationCheck.JudgeAsync(place.Files, store, new(IsWorker: true), machines: 1, place.Applet, cancel);
         var others = (await store.Roster.ReadAsync(cancel)).Members.Where(member => member.Key != store.Own.Key);
         Host[] members = [.. others.Prepend(store.Own).Take(MostMembers)];
         var token = new JoinToken(string.Concat(members.Select(member => member.Fingerprint)), JoinToken.MakeSecret());

@@ -78,7 +78,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
             Report($"warning: {warning}");
         }
 
-        await WarnOfTokensAsync(store, machine);
+        await NameTokensAsync(store, machine);
         if (asks)
         {
             await ConfirmAsync(context, machine.Label, cancel);
@@ -153,12 +153,12 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
         RemovalPlan.Make(await ClusterFacts.ReadAsync(store, place.Applet, cancel), text, store.Own, isForced, place.Applet, movesData);
 
     /// <summary>It names every valid token, because the machine's user-data or an intruder may have any of them.</summary>
-    private async Task WarnOfTokensAsync(ClusterStore store, ListedMachine machine)
+    private async Task NameTokensAsync(ClusterStore store, ListedMachine machine)
     {
         var roster = await store.Roster.ReadAsync(cancel);
         foreach (var token in roster.TokensAt(context.Time.GetUtcNow()))
         {
-            Report($"warning: the token {token.Id} still admits workers: "
+            Report($"note: the token {token.Id} still admits workers: "
                 + $"if {machine.Label} may know it and must stay out, run 'coreutil {place.Applet} token revoke {token.Id}'");
         }
     }

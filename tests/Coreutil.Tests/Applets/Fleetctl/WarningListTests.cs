@@ -9,6 +9,10 @@ public sealed partial class WarningListTests
 
     private static readonly string[] _folders =
     [
+        "src/Coreutil/Applets/Membership",
+        "src/Coreutil/Applets/Node",
+        "src/Coreutil/Applets/Setup",
+        "src/Coreutil.Cluster",
         "src/Coreutil.Fleetctl",
         "src/Coreutil.Fleet.Control/Admission",
         "src/Coreutil.Fleet.Control/Api",

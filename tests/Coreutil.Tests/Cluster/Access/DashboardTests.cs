@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Coreutil.Cluster.Node;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Dashboard;
+using Coreutil.Tests.Applets.Fleetd;
 using Coreutil.Tests.Cluster.Callers;
 using static Coreutil.Tests.Cluster.TestNodes;
 

@@ -87,7 +87,7 @@ public sealed class ClusterDirectoryTests : PreparedMember
     {
         LoseAddress();
 
-        var check = InvitationCheck.WarnAsync(Files, Store, new(), machines: 1, "setup", Cancel);
+        var check = InvitationCheck.JudgeAsync(Files, Store, new(), machines: 1, "setup", Cancel);
 
         Assert.Matches("no longer has the address", await RefusalOfAsync(check));
     }

@@ -57,7 +57,7 @@ public sealed class RosterTests
     [InlineData(7, 0, 2, "make each write slower")]
     public void An_invitation_warns_of_a_less_safe_cluster(int members, int ill, int added, string? words)
     {
-        string[] warnings = [.. InvitationCheck.WarnOfMembers(members, [.. Enumerable.Repeat("10.0.0.3", ill)], added, "setup")];
+        string[] warnings = [.. InvitationCheck.JudgeMembers(members, [.. Enumerable.Repeat("10.0.0.3", ill)], added, "setup")];
 
         Assert.Equal(words is null ? 0 : 1, warnings.Length);
         Assert.All(warnings, warning => Assert.Contains(words!, warning, StringComparison.Ordinal));
