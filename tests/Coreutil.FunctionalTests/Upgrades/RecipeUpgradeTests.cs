@@ -24,7 +24,7 @@ public sealed class RecipeUpgradeTests
 
         foreach (var member in members)
         {
-            await member.ShellAsync($"{EarlierRelease.Upgrade} && systemctl restart etcd fleet");
+            await member.ShellAsync($"{EarlierRelease.Upgrade} && sync --file-system /usr && systemctl restart etcd fleet");
             await member.UntilAsync("etcdctl --strict cluster-health && fleetctl list-machines");
         }
 
