@@ -116,6 +116,7 @@ internal sealed class FleetMember
     private readonly UnitStatePublisher _publisher;
     private readonly HttpChecks _checks;
     private readonly FenceGuard _fenceGuard;
+    private readonly KnownRegistry _known;
     private readonly PortFilter? _filter;
     private readonly ConnectProbes? _probes;
     private readonly MemoryWatch? _memory;
@@ -145,7 +146,7 @@ internal sealed class FleetMember
             Etcd = ground.Etcd,
         };
         Lease = new(ground.Keys, paths, _id, EngineLoop.ProtocolVersion, Engine.LeaseTtl);
-        var known = new KnownRegistry(Path.Combine(config.StateDirectory, "registry"));
+        var known = _known = new KnownRegistry(Path.Combine(config.StateDirectory, "registry"));
         var care = new RegistryCare(ground.Keys, paths, _time, _log) { DepartureTtl = config.DepartureTtl };
         _engine = new(Registry, Lease, Watch, known, care, Engine, Metrics, _time, _log);
         if (ground.Reboot is { } reboot)
@@ -512,6 +513,17 @@ internal sealed class FleetMember
     private Task HoldForAbsenceAsync(CancellationToken cancel) =>
         Registry.HoldMachineAsync(_id, _config.Fence ? Holds.Forever : Holds.Absence, cancel);
 
+    /// <exception cref="InvalidDataException">The store has lost its data, so the engine does not know which units to hold.</exception>
+    private async Task HoldInOwnRegistryAsync(CancellationToken cancel)
+    {
+        if (!_known.IsTrusted(await Registry.ReadEpochAsync(cancel), hasUnits: true))
+        {
+            throw new InvalidDataException("this is not the registry that this machine works for");
+        }
+
+        await HoldForAbsenceAsync(cancel);
+    }
+
     /// <summary>
     /// Tells the cluster that the fenced units stay until fleetd is back, because nothing else could stop them. If the store cannot be
     /// reached before their stop is due, it waits for their end.
@@ -520,7 +532,7 @@ internal sealed class FleetMember
     {
         while (!Fence.IsStopDue)
         {
-            if (await ExpectedFailure.TryAsync(HoldForAbsenceAsync(cancel)) && !Fence.IsStopDue)
+            if (await ExpectedFailure.TryAsync(HoldInOwnRegistryAsync(cancel)) && !Fence.IsStopDue)
             {
                 Fence.OnHeld();
                 await TellLeavingAsync(cancel);

@@ -256,6 +256,9 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
     /// <summary>An adoption counts only after the settling, so it must last longer.</summary>
     public static TimeSpan LimitSettling(TimeSpan period) => period < _adoption / 2 ? period : _adoption / 2;
 
+    public async Task<string?> ReadEpochAsync(CancellationToken cancel) =>
+        (await keys.FindAsync(paths.Epoch, new(IsQuorum: true), cancel))?.Value;
+
     public async Task BeginSettlingAsync(TimeSpan period, CancellationToken cancel)
     {
         await keys.SetAsync(paths.Unsettled, PreviousRelease.Revision.ToString(CultureInfo.InvariantCulture), new(), cancel);

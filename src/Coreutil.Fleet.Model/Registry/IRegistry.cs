@@ -204,6 +204,9 @@ public interface IRegistry : IApplicationRegistry
     /// <param name="cancel">Cancels the requests.</param>
     Task NameRegistryAsync(string epoch, TimeSpan settling, CancellationToken cancel);
 
+    /// <summary>Returns the name of the registry, or null.</summary>
+    Task<string?> ReadEpochAsync(CancellationToken cancel);
+
     /// <summary>The registry is settling for at least this time, and until <see cref="EndSettlingAsync"/>.</summary>
     Task BeginSettlingAsync(TimeSpan period, CancellationToken cancel);
 

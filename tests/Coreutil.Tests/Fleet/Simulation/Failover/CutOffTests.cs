@@ -130,6 +130,18 @@ public sealed class CutOffTests : IDisposable
     }
 
     [Fact]
+    public void A_fleetd_that_ends_does_not_entrust_it_to_a_store_that_has_lost_its_data()
+    {
+        _fleet.Do(_fleet.Store.GoAway);
+        _fleet.Do(() => _ = Second.StopAsync());
+        _fleet.Do(_fleet.Store.LoseEverything);
+        _fleet.Do(_fleet.Store.ComeBack);
+        _fleet.Pass(45);
+
+        Assert.Empty(Second.Host.Running);
+    }
+
+    [Fact]
     public void A_fleetd_that_cannot_register_after_a_crash_ends_it_in_time()
     {
         CutAfterHeartbeat();
