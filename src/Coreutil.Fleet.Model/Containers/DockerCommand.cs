@@ -8,6 +8,8 @@ namespace Coreutil.Fleet.Containers;
 /// </summary>
 internal static class DockerCommand
 {
+    private const string ShortRunSwitches = "ditPq";
+
     // These flags take no value. All others do, so a new Docker option with a value needs no change here.
     // Each list has Docker's switches, then Podman's. One list serves both, because no switch of one takes a value in the other.
     private static readonly FrozenSet<string> _globalSwitches = FrozenSet.Create(
@@ -44,6 +46,13 @@ internal static class DockerCommand
         return name;
     }
 
+    /// <summary>Returns the words between <c>run</c> or <c>create</c> and the image.</summary>
+    public static string[] RunFlagsOf(IEnumerable<string> command)
+    {
+        string[] words = [.. command.SkipWhile(word => word is not ("run" or "create")).Skip(1)];
+        return words[..^SkipFlags(words, _runSwitches, ShortRunSwitches, [], out _).Length];
+    }
+
     private static string? NameIn(ReadOnlySpan<string> words, List<string> flags)
     {
         if (words is ["container", ..])
@@ -54,7 +63,7 @@ internal static class DockerCommand
         switch (words)
         {
             case ["run" or "create", .. var rest]:
-                SkipFlags(rest, _runSwitches, "ditPq", flags, out string? name);
+                SkipFlags(rest, _runSwitches, ShortRunSwitches, flags, out string? name);
                 return IsName(name) ? name : null;
             case ["start", .. var rest]:
                 return SkipFlags(rest, _startSwitches, "ai", flags, out _) is [var container, ..] && IsName(container) ? container : null;

@@ -22,8 +22,12 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
             return null;
         }
 
-        // One such flag is enough, because a further one may be an argument of the container's program.
-        if (FindWays(job.Name, job.Unit.Text, port).Any(way => way.Outer is not null))
+        // A -p behind the image is an argument of the container's program, so it leaves no port to the engine.
+        var commands = UnitText.Read(job.Unit.Text).Where(ContainerHosts.MakesNetwork).Select(line => XFleetSyntax.Joined(line.Value));
+        string flags = string.Concat(commands.Select(FlagsIn));
+        bool isNamed = FindWays(job.Name, job.Unit.Text, port).Any(way => way.Outer is not null);
+        bool isLeftToEngine = FindWays(job.Name, flags, port).Any(way => way.Outer is null);
+        if (isNamed && !isLeftToEngine)
         {
             return null;
         }
@@ -93,6 +97,12 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
 
     private static int? SamplePortOf(Job job) =>
         job.Requirements.Service.EndpointPort is var port && port == ServiceSettings.OwnPort ? SomePort : port;
+
+    /// <summary>Returns the flags of each <c>run</c> and <c>create</c> in a command line. A word with a space may be a script.</summary>
+    private static string FlagsIn(string script) => string.Concat(
+        from words in ShellScript.Commands(script)
+        from word in words.Where(word => word.Contains(' ') && word.Length < script.Length).Select(FlagsIn).Concat(DockerCommand.RunFlagsOf(words))
+        select $" {word}");
 
     private static UnitPort[] FindInFlags(string name, string unitText, int port) =>
         FindWays(name, unitText, port).ToArray() is [_, ..] named ? named : [new(port), new(Outer: null, port)];

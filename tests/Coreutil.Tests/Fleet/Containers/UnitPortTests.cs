@@ -11,12 +11,24 @@ public sealed class UnitPortTests
     [InlineData("-p 81:80 -p 90", "80", false)]
     [InlineData("-p ${PORT}:80", "auto", false)]
     [InlineData("-p 81:80 -p 80", "80", true)]
+    [InlineData("-p 81:80 \\\n  --rm -p 80", "80", true)]
+    [InlineData("-p 81:80 box httpd -p 80", "80", false)]
     [InlineData("-p 0:80", "80", true)]
     [InlineData("-p 81:80/udp", "80", true)]
     [InlineData("-P", "80", true)]
     public void One_way_without_a_known_port_of_the_machine_is_a_gap(string flags, string port, bool isGap)
     {
         var unit = new StoredUnit("00", $"[Service]\nExecStart=/usr/bin/docker run {flags} web\n[X-Fleet]\nPort={port}\n");
+
+        Assert.Equal(isGap, UnitPort.FindGap(Job.Planned("web.service", unit, TargetState.Launched)) is not null);
+    }
+
+    [Theory]
+    [InlineData("-p 80 box", true)]
+    [InlineData("box httpd -p 80", false)]
+    public void A_command_in_a_shell_is_judged_alike(string rest, bool isGap)
+    {
+        var unit = new StoredUnit("00", $"[Service]\nExecStart=/bin/sh -c 'exec docker run -p 81:80 {rest}'\n[X-Fleet]\nPort=80\n");
 
         Assert.Equal(isGap, UnitPort.FindGap(Job.Planned("web.service", unit, TargetState.Launched)) is not null);
     }
