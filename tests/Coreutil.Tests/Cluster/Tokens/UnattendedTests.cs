@@ -120,7 +120,7 @@ public sealed class UnattendedTests : IAsyncDisposable
         var first = await _nodes.StartAsync(_nodes.Request("a"));
         Assert.Contains("the last one cannot leave", (await RunAsync(first, "leave")).Error, StringComparison.Ordinal);
         var second = await _nodes.JoinAsync(first, "b");
-        var worker = _nodes.Request("w") with { Join = TargetOf(await SucceedAsync(RunAsync(first, "token create"))) };
+        var worker = _nodes.Request("w") with { Join = TargetOf(await SucceedAsync(RunAsync(first, "token create --app *"))) };
         await SucceedAsync(RunAsync(first, "leave"));
         Assert.Equal(0, await _nodes[first].Running.Soon());
 
