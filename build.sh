@@ -11,8 +11,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPE
 export DOTNET_TieredPGO=0
 # The runtime would map each page of compiled code twice, which slows down the start of every compiler and test.
 export DOTNET_EnableWriteXorExecute=0
-# The C compiler compiles only the .NET runtime's TLS sources. They cause this warning.
-export CFLAGS="${CFLAGS:-} -Wno-unused-value"
+# The C compiler compiles only the .NET runtime's TLS sources. They cause these warnings.
+export CFLAGS="${CFLAGS:-} -Wno-unused-value -Wno-unknown-warning-option"
 # The runtime's build script gives cmake an option that cmake does not use, and cmake would warn.
 export CMAKE_EXTRA_ARGS="${CMAKE_EXTRA_ARGS:-} --no-warn-unused-cli"
 
@@ -45,8 +45,8 @@ fi
 # ---- needed programs -------------------------------------------------------------------------------------------------
 
 need_sdk() {
-  command -v dotnet >/dev/null || want dotnet-sdk-10.0=dotnet || fail "the .NET 10 SDK is missing, and the distribution has no package for it. Install it with:
-  curl -fsSL https://dot.net/v1/dotnet-install.sh | bash -s -- --channel 10.0 --install-dir /usr/local/share/dotnet
+  command -v dotnet >/dev/null || want dotnet-sdk-11.0=dotnet || fail "the .NET 11 SDK is missing, and the distribution has no package for it. Install it with:
+  curl -fsSL https://dot.net/v1/dotnet-install.sh | bash -s -- --channel 11.0 --install-dir /usr/local/share/dotnet
   ln -s /usr/local/share/dotnet/dotnet /usr/local/bin/"
   dotnet --version >/dev/null 2>&1 || fail "global.json needs another .NET SDK than the installed ones: $(dotnet --list-sdks | cut -d' ' -f1 | tr '\n' ' ')"
 }
@@ -120,7 +120,7 @@ run_story() {
   if is_stale; then
     # Only developers need the analyzers, which take a third of the time.
     dotnet build src/Coreutil/Coreutil.csproj -c $configuration -nodeReuse:false -v quiet -p:RunAnalyzers=false
-    programs=$root/src/Coreutil/bin/$configuration/net10.0/$host_runtime
+    programs=$root/src/Coreutil/bin/$configuration/net11.0/$host_runtime
     link_managed "$programs"
   fi
   wait $peers || fail "the example needs nginx, curl and pgrep in PATH"
@@ -324,7 +324,7 @@ bench() {
   dotnet build tests/Coreutil.Benchmarks -c $configuration -nodeReuse:false -v quiet
   # The host's openssl.cnf may choose a slow curve for thousands of handshakes.
   with_peers env -u DOTNET_TieredPGO OPENSSL_CONF=/dev/null \
-    dotnet tests/Coreutil.Benchmarks/bin/$configuration/net10.0/Coreutil.Benchmarks.dll "$@"
+    dotnet tests/Coreutil.Benchmarks/bin/$configuration/net11.0/Coreutil.Benchmarks.dll "$@"
 }
 
 # Runs N rounds with clusters of three members, and about half as many with clusters of five.

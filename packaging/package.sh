@@ -51,7 +51,7 @@ make_deb() {
   cp -a "$work/tree" "$root"
   rm "$root/usr/lib/coreutil/install.sh"
   size=$(find "$root" -type f -printf '%s\n' | awk '{ sum += $1 } END { print int(sum / 1024) }')
-  install -D -m 755 -t "$root/DEBIAN" packaging/debian/{postinst,prerm,postrm}
+  install -D -m 755 -t "$root/DEBIAN" packaging/debian/{preinst,postinst,prerm,postrm}
   sed -nE '/^(delete_keys|delete_leftovers|mention_keys)\(\) \{/,/^\}/p' packaging/install.sh |
     sed -i '/^# @FUNCTIONS@/r /dev/stdin' "$root/DEBIAN/postrm"
   sed "s/@VERSION@/$version/; s/@SIZE@/$size/; s/@ARCHITECTURE@/$architecture/" packaging/debian/control >"$root/DEBIAN/control"

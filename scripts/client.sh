@@ -12,7 +12,7 @@ publish_client() {
 }
 
 package_client() {
-  local system name programs=src/Coreutil/bin/$configuration/net10.0/${host_runtime:?}
+  local system name programs=src/Coreutil/bin/$configuration/net11.0/${host_runtime:?}
   need_sdk
   # Only the whole program writes the completions.
   dotnet build src/Coreutil -c "$configuration" -nodeReuse:false -v quiet -p:RunAnalyzers=false

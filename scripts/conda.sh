@@ -15,7 +15,7 @@ from_conda() {
   say "making $directory"
   log=$(mktemp)
   rm -rf "$directory.new"
-  # Programs in Go do not know their directory, and Python finds its own, so they can be moved.
+  # Programs in Go do not know their directory, and Python and .NET find their own, so they can be moved.
   if ! micromamba create --yes --quiet --prefix "$directory.new" --override-channels --channel conda-forge "$@" >"$log" 2>&1; then
     say "cannot make $directory: $(tail -n 1 "$log")"
     rm "$log"

@@ -71,9 +71,8 @@ list_libraries() {
     case $option in
       -lc | -ldl) describe_library libc6-dev glibc ;;
       -lssl | -lcrypto) describe_library libssl-dev openssl ;;
-      -lzstd) describe_library libzstd-dev libzstd ;;
-      # The linker finds the zlib of the .NET runtime first.
-      -lz) ;;
+      # The linker finds the zlib and the zstd of the .NET runtime first.
+      -lz | -lzstd) ;;
       *) echo "$option unknown" ;;
     esac
   done | sort -u

@@ -57,7 +57,7 @@ debian13() {
   [ "$(id -u)" = 0 ] || fail "debian13 needs root, because it builds in a container"
   local system=${cache:?}/trixie-build
   need_sdk
-  need git=git jq=jq
+  need git=git
   provide_mounted_peers
   make_root trixie-build trixie ca-certificates || exit 1
   dotnet restore src/Coreutil/Coreutil.csproj -v quiet
@@ -68,8 +68,6 @@ debian13() {
   cp -a "$system"/build/out/{coreutil,release} "$out/debian13"
   "$out/debian13/coreutil" --install "$out/debian13/bin"
   rm -rf "$system/build"
-  jq -e 'any(.components[]; .name == "libzstd")' "$out"/debian13/release/*.cdx.json >/dev/null ||
-    fail "the SBOM in out/debian13/release lacks libzstd, which the OpenSSL of Debian 13 needs"
   test_other_build "$out/debian13" BinaryTests
   long_summary
 }

@@ -133,7 +133,7 @@ run_linter() {
 
 # Gives out/managed the layout of out. It uses the unit tests' copy of the program.
 link_managed_build() {
-  local programs=$PWD/tests/$unit_tests/bin/${configuration:?}/net10.0/${host_runtime:?}
+  local programs=$PWD/tests/$unit_tests/bin/${configuration:?}/net11.0/${host_runtime:?}
   link_managed "$programs"
   mkdir -p "${out:?}/managed"
   ln -sfn "$programs" "$out/managed/bin"

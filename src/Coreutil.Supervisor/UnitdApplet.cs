@@ -106,13 +106,13 @@ internal static class UnitdCommand
         try
         {
             using var server = new UnitdServer(options, Executor.Name, context.Time, line => context.Error.WriteLine($"unitd: {line}"));
-            await context.Error.WriteLineAsync($"unitd: serving on {options.SocketPath}");
+            context.Error.WriteLine($"unitd: serving on {options.SocketPath}");
             await RunAsync(context, server, cancel);
             return ExitCode.Success;
         }
         catch (UnitdException refused)
         {
-            await context.Error.WriteLineAsync($"unitd: {refused.Message}");
+            context.Error.WriteLine($"unitd: {refused.Message}");
             return ExitCode.Failure;
         }
     }

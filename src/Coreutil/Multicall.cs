@@ -28,14 +28,14 @@ internal static class Multicall
                 await WriteListAsync(applets, context);
                 return ExitCode.Success;
             case ["--version" or "-v"]:
-                await context.Out.WriteLineAsync($"{ProgramName} {ProgramVersion.Current}");
+                context.Out.WriteLine($"{ProgramName} {ProgramVersion.Current}");
                 // This line has no second field, because scripts take the version from all lines with cut -d' ' -f2 or with awk.
-                await context.Out.WriteLineAsync($"  commit={BuiltCommit.Read()}");
+                context.Out.WriteLine($"  commit={BuiltCommit.Read()}");
                 return ExitCode.Success;
             case ["--list"]:
                 foreach (var applet in applets.Where(applet => !applet.IsHidden))
                 {
-                    await context.Out.WriteLineAsync(applet.Name);
+                    context.Out.WriteLine(applet.Name);
                 }
 
                 return ExitCode.Success;

@@ -184,6 +184,21 @@ public sealed class PackageTests : IDisposable
         Assert.Equal("installed without etcd\nwould remove the etcd\nnot installed by this script\n", output);
     }
 
+    [Fact]
+    public async Task The_package_refuses_a_processor_on_which_the_program_would_not_start()
+    {
+        await using var network = await HostNetwork.StartAsync();
+        var host = await network.BootAsync(1, binds: $"{await Published.Release}:/release");
+
+        string output = await host.ShellAsync("""
+            sed 's/ sse4_2//' /proc/cpuinfo >/run/cpuinfo; mount --bind /run/cpuinfo /proc/cpuinfo
+            dpkg --install /release/*.deb 2>&1 | grep -o 'lacks SSE4.2'
+            ls /usr/bin/coreutil || true
+            """);
+
+        Assert.Equal("lacks SSE4.2\n", output);
+    }
+
     // flatcar/baselayout, env.d/00basic: /opt/bin is last in PATH.
     [Fact]
     public async Task The_script_warns_of_a_name_that_another_program_hides()

@@ -1,4 +1,4 @@
-FROM node:24-alpine
+FROM node:26-alpine
 COPY server.js /app/
 USER node
 CMD ["node", "/app/server.js"]

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet;
 using Coreutil.Fleet.Hosts;

@@ -182,8 +182,9 @@ internal sealed class DockerContainers : IDisposable
         lock (_gate)
         {
             // A unit may refer to its container by its ID, or by the beginning of the ID.
-            string name = message.Actor.Attributes.TryGetValue("name", out string? named) ? named : "";
-            string[] names = [.. _followed.Where(one => one == name || message.Actor.ID.StartsWith(one, StringComparison.Ordinal))];
+            var actor = message.Actor ?? new();
+            string name = actor.Attributes?.TryGetValue("name", out string? named) is true ? named : "";
+            string[] names = [.. _followed.Where(one => one == name || actor.ID.StartsWith(one, StringComparison.Ordinal))];
 
             // A renamed container has lost its old name, and Podman does not tell which one that was.
             Refresh(message.Action == "rename" ? _followed : names);

@@ -2,7 +2,6 @@ using System.IO.Compression;
 using Coreutil.Core.Files;
 using SharpCompress.Compressors.BZip2;
 using SharpCompress.Compressors.Xz;
-using SharpCompress.Compressors.ZStandard;
 using SharpMode = SharpCompress.Compressors.CompressionMode;
 
 namespace Coreutil.Fleet.Fetching;
@@ -48,7 +47,7 @@ internal sealed class DecompressedStream(Stream file, string compression) : Forw
         _ when file.Length == 0 => throw new EndOfStreamException(),
         "gz" => new GZipStream(file, CompressionMode.Decompress, leaveOpen: true),
         "xz" => OpenXz(),
-        "zst" => new DecompressionStream(file),
+        "zst" => new ZstandardStream(file, CompressionMode.Decompress, leaveOpen: true),
         "bz2" => BZip2Stream.Create(file, SharpMode.Decompress, decompressConcatenated: false, leaveOpen: true),
         _ => throw new InvalidOperationException($"unknown compression {compression}"),
     };

@@ -57,7 +57,7 @@ public sealed record EngineClient(ContainerEngine Engine, ImmutableArray<string>
         string? last = null;
         while (await output.ReadLineAsync(cancel) is { } line)
         {
-            await Log.WriteLineAsync(line);
+            Log.WriteLine(line);
             last = line.Any(char.IsLetter) ? line : last;
         }
 

@@ -45,12 +45,12 @@ internal static class AlertsCommand
         if (isJson)
         {
             var type = OverviewJson.Default.IReadOnlyListAlert;
-            await context.Out.WriteAsync(OutputOption.Format(json => JsonSerializer.Serialize(json, alerts, type)));
+            context.Out.Write(OutputOption.Format(json => JsonSerializer.Serialize(json, alerts, type)));
         }
         else
         {
-            await context.Out.WriteAsync(alerts.Count == 0 ? "No alerts.\n" : string.Concat(alerts.Select(Describe)));
-            await context.Out.WriteLineAsync(overview.AlertSecret is { } secret
+            context.Out.Write(alerts.Count == 0 ? "No alerts.\n" : string.Concat(alerts.Select(Describe)));
+            context.Out.WriteLine(overview.AlertSecret is { } secret
                 ? $"Messages go to the URL in the secret {secret}."
                 : "No messages are sent: see 'fleetctl alerts enable --help'.");
         }
@@ -70,13 +70,13 @@ internal static class AlertsCommand
         {
             if (parsed.GetRequiredValue(words) is not [var secret])
             {
-                await session.Context.Error.WriteLineAsync("Give the name of one secret, which has a line ALERT_URL=https://HOST/PATH");
+                session.Context.Error.WriteLine("Give the name of one secret, which has a line ALERT_URL=https://HOST/PATH");
                 return ExitCode.Usage;
             }
 
             var receipt = await (await DemandAsync(api, cancel)).EnableAlertsAsync(new(secret), cancel);
-            await session.Context.Out.WriteLineAsync("Enabled alerts. The receiver has accepted a test message.");
-            await session.Context.Out.WriteLineAsync(receipt.HasHeartbeat
+            session.Context.Out.WriteLine("Enabled alerts. The receiver has accepted a test message.");
+            session.Context.Out.WriteLine(receipt.HasHeartbeat
                 ? "HEARTBEAT_URL gets a request each minute."
                 : "Without HEARTBEAT_URL in the secret, nobody notices if the whole cluster is down.");
             return ExitCode.Success;
@@ -93,7 +93,7 @@ internal static class AlertsCommand
         async Task<int> RunAsync(IFleetApi api, CancellationToken cancel)
         {
             await (await DemandAsync(api, cancel)).DisableAlertsAsync(cancel);
-            await session.Context.Out.WriteLineAsync("Alerts and the heartbeat are no longer sent.");
+            session.Context.Out.WriteLine("Alerts and the heartbeat are no longer sent.");
             return ExitCode.Success;
         }
     }

@@ -45,7 +45,7 @@ internal static class DeployCommand
         {
             if (given.Length == 0)
             {
-                await session.Context.Error.WriteLineAsync("No files given");
+                session.Context.Error.WriteLine("No files given");
                 return ExitCode.Usage;
             }
 
@@ -81,7 +81,7 @@ internal static class DeployCommand
             }
             finally
             {
-                await session.Context.Out.WriteAsync(output.IsJson(parsed) ? run.FormatJson(request.IsDryRun) : "");
+                session.Context.Out.Write(output.IsJson(parsed) ? run.FormatJson(request.IsDryRun) : "");
             }
         }
     }

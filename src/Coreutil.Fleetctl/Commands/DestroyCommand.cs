@@ -124,7 +124,7 @@ internal static class DestroyCommand
         if (deployments.LastOrDefault(one => one.Plan.App == app.Name) is { Progress: { IsOver: false, IsCommitted: false } } last)
         {
             await api.Operations.AbortDeploymentAsync(last.Number, cancel);
-            await context.Error.WriteLineAsync($"Deployment {last.Number} is being aborted.");
+            context.Error.WriteLine($"Deployment {last.Number} is being aborted.");
         }
 
         if (words.Length == 0 && app.Preview is { } preview)
@@ -157,10 +157,10 @@ internal static class DestroyCommand
 
         var end = await new OperationWatch(context, "The removal continues in the cluster.")
             .UntilAsync(EndAsync, one => one.IsRemoved ? null : "the preview is being removed", _timeout, cancel);
-        await context.Out.WriteAsync(string.Concat(app.Select([]).Select(unit => $"Destroyed {unit}\n")));
+        context.Out.Write(string.Concat(app.Select([]).Select(unit => $"Destroyed {unit}\n")));
         context.Error.Note(end.Warnings);
         await kills.UpdateAsync(cancel);
-        await context.Error.WriteLineAsync($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
+        context.Error.WriteLine($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
         await TellStayingAsync(context, await FindStayingAsync(api, app.Name, units: [], cancel));
         return ExitCode.Success;
 

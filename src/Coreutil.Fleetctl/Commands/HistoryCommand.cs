@@ -56,7 +56,7 @@ internal static class HistoryCommand
         foreach (var changes in hasDiff ? rows.GroupBy(row => row.Deployment.Number, row => row.Change) : [])
         {
             var texts = await api.Operations.ReadTextsAsync(changes.Key, cancel);
-            await context.Out.WriteAsync($"\nDeployment {changes.Key}:{DeployDiff.Format(changes, texts)}");
+            context.Out.Write($"\nDeployment {changes.Key}:{DeployDiff.Format(changes, texts)}");
         }
 
         return code;
@@ -87,7 +87,7 @@ internal static class HistoryCommand
             .Where(row => row.Deployment.Plan is not { Commit: null, Message: null });
         if (request.IsForPeople(context) && labelled.Any())
         {
-            await context.Out.WriteLineAsync();
+            context.Out.WriteLine();
             await ListCommand.PrintAsync(context, request with { Fields = "number,commit,message" }, columns, labelled, cancel);
         }
 

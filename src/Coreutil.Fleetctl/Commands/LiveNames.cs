@@ -40,7 +40,7 @@ internal static class LiveNames
 
         // Other users choose these names, and the shell puts them into a command.
         var harmless = fitting.Where(name => ShellWord.QuoteIfNeeded(name) == name);
-        await output.WriteAsync(string.Concat(harmless.Select(name => $"{name}\n")));
+        output.Write(string.Concat(harmless.Select(name => $"{name}\n")));
         return ExitCode.Success;
     }
 

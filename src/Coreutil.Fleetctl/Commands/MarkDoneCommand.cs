@@ -24,13 +24,13 @@ internal static class MarkDoneCommand
         {
             if (parsed.GetRequiredValue(jobs) is not [var word])
             {
-                await session.Context.Error.WriteLineAsync("One job must be provided");
+                session.Context.Error.WriteLine("One job must be provided");
                 return ExitCode.Usage;
             }
 
             string name = UnitName.Mangle(await app.ResolveOneAsync(api, parsed, word, cancel));
             await api.Operations.MarkDoneAsync(name, cancel);
-            await session.Context.Out.WriteLineAsync($"{name} counts as done, and does not run again with this file.");
+            session.Context.Out.WriteLine($"{name} counts as done, and does not run again with this file.");
             return ExitCode.Success;
         }
     }

@@ -117,9 +117,13 @@ internal sealed class MoveCommands(IFleetApi api, AppletContext context, Immutab
         var plan = await api.Operations.BeginAsync(new(OperationKind.Drain) { Machines = ids, Limits = limits, IsDryRun = true }, cancel);
         foreach (var move in plan.Steps)
         {
-            await (move.Extra is null
-                ? context.Error.WriteLineAsync($"{move.Unit} is no healthy instance of a service template, so it gets no extra instance.")
-                : context.Out.WriteLineAsync($"An extra instance serves while {move.Unit} moves."));
+            if (move.Extra is null)
+            {
+                context.Error.WriteLine($"{move.Unit} is no healthy instance of a service template, so it gets no extra instance.");
+                continue;
+            }
+
+            context.Out.WriteLine($"An extra instance serves while {move.Unit} moves.");
         }
     }
 

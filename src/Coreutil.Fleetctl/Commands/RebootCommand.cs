@@ -51,14 +51,14 @@ internal sealed class RebootCommand(FleetctlSession session)
         bool[] forms = [words.Length > 0, parsed.GetValue(_all), parsed.GetValue(_abort)];
         if (forms.Count(isGiven => isGiven) != 1 || (parsed.GetValue(_abort) && parsed.GetValue(_dryRun)))
         {
-            await Context.Error.WriteLineAsync("Usage: fleetctl reboot [--if-required] --all | MACHINE...\n       fleetctl reboot --abort");
+            Context.Error.WriteLine("Usage: fleetctl reboot [--if-required] --all | MACHINE...\n       fleetctl reboot --abort");
             return ExitCode.Usage;
         }
 
         if (parsed.GetValue(_abort))
         {
             await api.Operations.AbortAsync(Operation.LastReboot, cancel);
-            await Context.Out.WriteLineAsync("Aborted the reboot. A machine that has begun is undrained when it is back.");
+            Context.Out.WriteLine("Aborted the reboot. A machine that has begun is undrained when it is back.");
             return ExitCode.Success;
         }
 
@@ -82,7 +82,7 @@ internal sealed class RebootCommand(FleetctlSession session)
         if (status.IsOver && parsed.GetValue(_dryRun))
         {
             var lines = status.Steps.Select(step => $"Would reboot {NameOf(step, machines)}").DefaultIfEmpty("No machine needs a reboot.");
-            await Context.Out.WriteLineAsync(string.Join('\n', lines));
+            Context.Out.WriteLine(string.Join('\n', lines));
             return ExitCode.Success;
         }
 
@@ -95,7 +95,7 @@ internal sealed class RebootCommand(FleetctlSession session)
         }
         else
         {
-            await Context.Out.WriteLineAsync(Advice);
+            Context.Out.WriteLine(Advice);
         }
 
         return ExitCode.Success;
@@ -121,7 +121,7 @@ internal sealed class RebootCommand(FleetctlSession session)
             throw new FleetApiException(reason.Text) { Advice = $"No further machine reboots. See {place}, then reboot the others." };
         }
 
-        await Context.Out.WriteLineAsync("The reboot is done.");
+        Context.Out.WriteLine("The reboot is done.");
     }
 
     private static string NameOf(OperationStep step, ImmutableArray<MachineEntry> machines) =>

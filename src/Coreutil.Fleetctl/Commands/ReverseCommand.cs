@@ -177,7 +177,7 @@ internal static class ReverseCommand
         }
 
         string advice = $"{Hint.Of("unload", name)} ends it";
-        await context.Error.WriteLineAsync($"Unit {name} still runs, because another unit has started it: {advice}");
+        context.Error.WriteLine($"Unit {name} still runs, because another unit has started it: {advice}");
         return false;
     }
 }

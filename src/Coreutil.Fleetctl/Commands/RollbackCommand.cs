@@ -49,7 +49,7 @@ internal static class RollbackCommand
     {
         if (words.Length > 1)
         {
-            await context.Error.WriteLineAsync("At most one deployment or unit can be given");
+            context.Error.WriteLine("At most one deployment or unit can be given");
             return ExitCode.Usage;
         }
 
@@ -73,7 +73,7 @@ internal static class RollbackCommand
         {
             if (request.IsSurge && deployment.Plan is { Surge: null, StandIns: null })
             {
-                await context.Error.WriteLineAsync($"Deployment {deployment.Number} began without --surge, and is restored without it.");
+                context.Error.WriteLine($"Deployment {deployment.Number} began without --surge, and is restored without it.");
             }
 
             try
@@ -99,7 +99,7 @@ internal static class RollbackCommand
         // "deploy || rollback" must not go back by two versions.
         if (deployment.Progress.Phase == OperationPhase.Restored)
         {
-            await context.Out.WriteLineAsync($"Nothing to do: deployment {deployment.Number} has restored the old version. To undo an earlier one, give its number.");
+            context.Out.WriteLine($"Nothing to do: deployment {deployment.Number} has restored the old version. To undo an earlier one, give its number.");
             return ExitCode.Success;
         }
 
@@ -173,7 +173,7 @@ internal static class RollbackCommand
         var all = await api.Operations.ListDeploymentsAsync(cancel);
         foreach (var shared in all.Where(one => one is { Plan: { App: null, Secret: not null }, Progress.IsOver: false }))
         {
-            await context.Error.WriteLineAsync($"Note: {shared.Title} is under way. {shared.AbortHint} aborts it.");
+            context.Error.WriteLine($"Note: {shared.Title} is under way. {shared.AbortHint} aborts it.");
         }
     }
 
@@ -182,7 +182,7 @@ internal static class RollbackCommand
     {
         if (isDryRun)
         {
-            await context.Out.WriteLineAsync($"Deployment {deployment.Number} is under way. A rollback would abort it.");
+            context.Out.WriteLine($"Deployment {deployment.Number} is under way. A rollback would abort it.");
             return ExitCode.Success;
         }
 

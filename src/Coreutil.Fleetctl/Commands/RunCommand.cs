@@ -53,7 +53,7 @@ internal static class RunCommand
             string name = UnitName.Mangle(words.FirstOrDefault() ?? "");
             if (words.Length != 1 || UnitName.Suffix(name) != "service" || UnitName.IsTemplate(name))
             {
-                await context.Error.WriteLineAsync(Usage);
+                context.Error.WriteLine(Usage);
                 return ExitCode.Usage;
             }
 
@@ -119,13 +119,13 @@ internal static class RunCommand
         var ofUnit = XFleetRequirements.Read(name, file);
         if (ofUnit.Application.KeepsImageVolumes)
         {
-            await context.Error.WriteLineAsync(
+            context.Error.WriteLine(
                 $"WARNING: {nameOfRun} gets none of the volumes that {name} has by ImageVolumes=keep: for those, use 'fleetctl exec'");
         }
 
         foreach (var data in ofUnit.Data.Except(requirements.Data))
         {
-            await context.Error.WriteLineAsync(
+            context.Error.WriteLine(
                 $"WARNING: {nameOfRun} starts empty, without {data}, because a run has its own name: write %p in place of %n or %N");
         }
 

@@ -64,7 +64,7 @@ internal static class SecretCommand
         string[][] pairs = words is [var only] ? [[only, "-"]] : [.. words.Chunk(2)];
         if (WhyBadWords(pairs) is { } usage)
         {
-            await context.Error.WriteLineAsync(usage);
+            context.Error.WriteLine(usage);
             return ExitCode.Usage;
         }
 
@@ -104,11 +104,11 @@ internal static class SecretCommand
             bool hasValue = secrets.Any(secret => secret.Name == name && secret.Version is not null);
             if (failed.Contains(name))
             {
-                await context.Error.WriteLineAsync($"Secret {name} {(hasValue ? "keeps its old value" : "is not set")}.");
+                context.Error.WriteLine($"Secret {name} {(hasValue ? "keeps its old value" : "is not set")}.");
             }
             else
             {
-                await context.Out.WriteLineAsync($"Secret {name} is set.");
+                context.Out.WriteLine($"Secret {name} is set.");
             }
         }
 
@@ -213,7 +213,7 @@ internal static class SecretCommand
     {
         if (path == "-" && context.IsInputTerminal)
         {
-            await context.Error.WriteLineAsync("Type the value, and end it with Ctrl-D.");
+            context.Error.WriteLine("Type the value, and end it with Ctrl-D.");
         }
 
         byte[] value;
@@ -266,14 +266,14 @@ internal static class SecretCommand
     {
         if (names.Length == 0)
         {
-            await context.Error.WriteLineAsync("No secrets given");
+            context.Error.WriteLine("No secrets given");
             return ExitCode.Usage;
         }
 
         foreach (string name in names)
         {
             await new WaitingLine(api, context).SendAsync(() => api.Secrets.RemoveSecretAsync(name, cancel), cancel);
-            await context.Out.WriteLineAsync($"Removed secret {name}");
+            context.Out.WriteLine($"Removed secret {name}");
         }
 
         return ExitCode.Success;

@@ -43,7 +43,7 @@ internal static class SecretDeployCommand
         {
             var secret = Array.Find(await api.Secrets.ListSecretsAsync(cancel), one => one.Name == name);
             string which = secret?.Stale is [_, ..] ? "permanent units" : "units";
-            await context.Out.WriteLineAsync($"All {which} have the current value of {name}.");
+            context.Out.WriteLine($"All {which} have the current value of {name}.");
         }
 
         return code;

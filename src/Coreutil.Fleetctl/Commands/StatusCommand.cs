@@ -76,7 +76,7 @@ internal static class StatusCommand
             {
                 if (!isFirst)
                 {
-                    await context.Out.WriteLineAsync();
+                    context.Out.WriteLine();
                 }
 
                 isFirst = false;

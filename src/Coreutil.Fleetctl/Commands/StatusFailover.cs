@@ -23,7 +23,7 @@ internal sealed class StatusFailover(IFleetApi api, AppletContext context, AppUn
 
         var losses = await api.Operations.ForecastAsync(found?.Machine.Id, cancel);
         losses = [.. losses.OrderBy(loss => loss.Name, StringComparer.Ordinal).Select(Narrow)];
-        await context.Out.WriteAsync(isJson
+        context.Out.Write(isJson
             ? OutputOption.Format(json => JsonSerializer.Serialize(json, losses, OperationsApiJson.Default.MachineLossArray))
             : string.Join('\n', losses.Select(Describe)));
         return ExitCode.Success;

@@ -226,10 +226,9 @@ internal static class TargetCommand
         }
 
         string what = ended.Activity == Activity.Failed ? "failed" : "ended";
-        await context.Error.WriteLineAsync(
-            ($"Unit {name} was started before and has {what} on {await waiter.NameMachineAsync(ended.MachineId, cancel)}: "
-                + $"{Hint.Of("restart", name)} starts it again").AsMemory(),
-            cancel);
+        context.Error.WriteLine(
+            $"Unit {name} was started before and has {what} on {await waiter.NameMachineAsync(ended.MachineId, cancel)}: "
+            + $"{Hint.Of("restart", name)} starts it again");
         return false;
     }
 

@@ -94,7 +94,7 @@ internal static class BackupCommands
             string[] given = parsed.GetRequiredValue(words);
             if (given.Length != usage.Split(' ').Length)
             {
-                await session.Context.Error.WriteLineAsync($"Usage: fleetctl data {command.Name} {usage}");
+                session.Context.Error.WriteLine($"Usage: fleetctl data {command.Name} {usage}");
                 return ExitCode.Usage;
             }
 

@@ -45,7 +45,7 @@ internal static class DataCommand
             string[] given = parsed.GetRequiredValue(words);
             if (given.Length != (parsed.GetValue(isEmpty) ? 1 : 2))
             {
-                await session.Context.Error.WriteLineAsync("Give a unit and a machine, or --empty and a unit");
+                session.Context.Error.WriteLine("Give a unit and a machine, or --empty and a unit");
                 return ExitCode.Usage;
             }
 
@@ -56,15 +56,15 @@ internal static class DataCommand
             var choice = new DataChoice(unit, machineId, IsEmpty: machineId is null, parsed.GetValue(isForced));
             var made = await new WaitingLine(api, session.Context).SendAsync(() => api.Data.UseDataAsync(choice, cancel), cancel);
             string result = machineId is null ? "begins anew" : $"uses the copy on {names.Legend(machineId, isFull: false)}";
-            await session.Context.Out.WriteLineAsync($"{unit} {result}. No file was deleted.");
+            session.Context.Out.WriteLine($"{unit} {result}. No file was deleted.");
             foreach (string warning in made.Warnings)
             {
-                await session.Context.Error.WriteLineAsync($"WARNING: {warning}");
+                session.Context.Error.WriteLine($"WARNING: {warning}");
             }
 
             if (made.NeedsNewFile)
             {
-                await session.Context.Out.WriteLineAsync("Its present file excludes that machine: deploy the new one, and start the unit.");
+                session.Context.Out.WriteLine("Its present file excludes that machine: deploy the new one, and start the unit.");
                 return ExitCode.Success;
             }
 
@@ -94,7 +94,7 @@ internal static class DataCommand
         {
             if (parsed.GetRequiredValue(words) is not { Length: 1 or 2 } given)
             {
-                await session.Context.Error.WriteLineAsync("Give a unit or a name from 'fleetctl data list', and at most one machine");
+                session.Context.Error.WriteLine("Give a unit or a name from 'fleetctl data list', and at most one machine");
                 return ExitCode.Usage;
             }
 
@@ -104,7 +104,7 @@ internal static class DataCommand
             foreach (var copy in await api.Data.ForgetDataAsync(new(name, machineId), cancel))
             {
                 string legend = names.Legend(copy.MachineId, isFull: false);
-                await session.Context.Out.WriteLineAsync($"Forgot {copy.Data} on {legend}. Its files stay there.");
+                session.Context.Out.WriteLine($"Forgot {copy.Data} on {legend}. Its files stay there.");
             }
 
             return ExitCode.Success;

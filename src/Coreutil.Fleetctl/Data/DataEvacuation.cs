@@ -26,9 +26,13 @@ public static class DataEvacuation
         foreach (var plan in plans.Where(plan => !plan.IsOver))
         {
             string what = $"{string.Join(", ", plan.Units)} with the data to {names.Legend(plan.To, isFull: false)}";
-            await (isDryRun
-                ? context.Out.WriteLineAsync($"Would move {what}")
-                : new DataRuns(api, context, names, cancel).RunAsync(plan.Request with { IsDryRun = false }));
+            if (isDryRun)
+            {
+                context.Out.WriteLine($"Would move {what}");
+                continue;
+            }
+
+            await new DataRuns(api, context, names, cancel).RunAsync(plan.Request with { IsDryRun = false });
         }
 
         return moved;

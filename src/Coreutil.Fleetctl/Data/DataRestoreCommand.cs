@@ -39,7 +39,7 @@ internal sealed class DataRestoreCommand(FleetctlSession session)
     {
         if (FindMisuse(parsed) is { } misuse)
         {
-            await session.Context.Error.WriteLineAsync(misuse);
+            session.Context.Error.WriteLine(misuse);
             return ExitCode.Usage;
         }
 

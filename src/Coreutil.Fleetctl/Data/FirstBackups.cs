@@ -19,14 +19,18 @@ internal static class FirstBackups
             var units = files.Length == 0 ? [] : await api.ListUnitsAsync(cancel);
             foreach (var unit in units.Where(unit => unit.MachineId is not null && IsDeployed(unit.Name) && DataNames.HasBackup(unit)))
             {
-                await (await AwaitAsync(api, unit.Name, pause, cancel) is { } report
-                    ? SnapshotTable.WarnAsync(context, report)
-                    : context.Error.WriteLineAsync($"The first backup of {unit.Name} is not done yet: see 'fleetctl data list'."));
+                if (await AwaitAsync(api, unit.Name, pause, cancel) is not { } report)
+                {
+                    context.Error.WriteLine($"The first backup of {unit.Name} is not done yet: see 'fleetctl data list'.");
+                    continue;
+                }
+
+                await SnapshotTable.WarnAsync(context, report);
             }
         }
         catch (FleetApiException silent)
         {
-            await context.Error.WriteLineAsync($"WARNING: the state of the backups is unknown: {silent.Message}");
+            context.Error.WriteLine($"WARNING: the state of the backups is unknown: {silent.Message}");
         }
 
         bool IsDeployed(string unit) => files.Contains(unit) || files.Contains(Instance.ServiceOf(unit));

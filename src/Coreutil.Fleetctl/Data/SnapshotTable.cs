@@ -28,7 +28,7 @@ internal static class SnapshotTable
         var reports = isForPeople ? await ReadAsync(api, copies, cancel) : [];
         if (reports.Any(report => report.Snapshots.Length > 0))
         {
-            await context.Out.WriteLineAsync();
+            context.Out.WriteLine();
             await PrintAsync(context, request, reports, request.Words.Count == 0 ? 1 : int.MaxValue, cancel);
         }
 
@@ -37,7 +37,7 @@ internal static class SnapshotTable
         var lines = reports.Where(report => report.LastBackup is not null).Select(report => DescribeTimes(report, now));
         foreach (string line in lines.Concat(isForPeople ? copies.SelectMany(DescribeAside) : []))
         {
-            await context.Error.WriteLineAsync(line);
+            context.Error.WriteLine(line);
         }
 
         foreach (var report in reports)

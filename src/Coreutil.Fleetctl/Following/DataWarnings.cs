@@ -25,7 +25,7 @@ internal sealed class DataWarnings(IFleetApi api, AppletContext context)
             string line = $"{notice.Unit} {notice.Text}";
             if (!Known.Contains(line) && _told.Add(line))
             {
-                await context.Error.WriteLineAsync(notice.IsWaiting ? line : $"WARNING: {line}");
+                context.Error.WriteLine(notice.IsWaiting ? line : $"WARNING: {line}");
             }
         }
 
@@ -43,7 +43,7 @@ internal sealed class DataWarnings(IFleetApi api, AppletContext context)
             string left = string.Join(" and ", named.Where(data => data is { IsWritable: true, IsLink: false, Place.IsLasting: true }));
             if (left.Length > 0)
             {
-                await context.Error.WriteLineAsync($"WARNING: {name} leaves its data in {left} on {from}: it is not sticky");
+                context.Error.WriteLine($"WARNING: {name} leaves its data in {left} on {from}: it is not sticky");
             }
         }
     }

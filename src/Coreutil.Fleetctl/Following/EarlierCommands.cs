@@ -15,7 +15,7 @@ internal static class EarlierCommands
         var cancelled = await api.Queue.CancelAsync(new(target, command), cancel);
         foreach (var earlier in cancelled)
         {
-            await context.Error.WriteLineAsync(PlainText.Of($"Cancelled {earlier}, which had not begun."));
+            context.Error.WriteLine(PlainText.Of($"Cancelled {earlier}, which had not begun."));
         }
 
         return cancelled.Length > 0;

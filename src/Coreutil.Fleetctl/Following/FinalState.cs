@@ -21,7 +21,7 @@ internal static class FinalState
         var own = Array.FindAll(all, one => asked.Contains(one.Unit) || asked.Contains(Instance.ServiceOf(one.Unit)));
         foreach (var shortfall in own.DistinctBy(one => one.Unit))
         {
-            await context.Error.WriteLineAsync(PlainText.Of($"Unit {shortfall.Unit} {shortfall.Trouble}: {shortfall.Advice}"));
+            context.Error.WriteLine(PlainText.Of($"Unit {shortfall.Unit} {shortfall.Trouble}: {shortfall.Advice}"));
         }
 
         return own.Length == 0 ? ExitCode.Success : ExitCode.Failure;

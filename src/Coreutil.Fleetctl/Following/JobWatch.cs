@@ -46,7 +46,7 @@ internal sealed class JobWatch(IFleetApi api, AppletContext context, WaitPolicy 
                 nextExplanation = pause.Waited + _explanationPeriod;
                 if (await watch.AskAsync(limit => ExplainAsync(name, run, limit), cancel) is { Length: > 0 } reason && reason != told)
                 {
-                    await context.Error.WriteLineAsync(told = reason);
+                    context.Error.WriteLine(told = reason);
                 }
             }
         }

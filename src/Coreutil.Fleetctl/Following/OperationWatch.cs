@@ -36,13 +36,13 @@ internal sealed class OperationWatch(AppletContext context, string advice)
 
                 if (step is null && pause.Waited > _quiet && told.Add(reason))
                 {
-                    await context.Error.WriteLineAsync($"Still waiting: {reason}");
+                    context.Error.WriteLine($"Still waiting: {reason}");
                 }
             }
         }
         catch (OperationCanceledException)
         {
-            await context.Error.WriteLineAsync(advice);
+            context.Error.WriteLine(advice);
             throw;
         }
 

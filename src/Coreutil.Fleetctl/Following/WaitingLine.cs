@@ -108,7 +108,7 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
         if (subject != _told)
         {
             _told = subject;
-            await context.Error.WriteLineAsync(blocker is null ? $"Waiting: {reason}" : Describe(blocker));
+            context.Error.WriteLine(blocker is null ? $"Waiting: {reason}" : Describe(blocker));
         }
 
         await Task.Delay(_pause, context.Time, cancel);

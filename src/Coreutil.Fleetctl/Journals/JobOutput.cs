@@ -60,7 +60,7 @@ internal sealed class JobOutput(IFleetApi api, AppletContext context, string uni
         bool hasRun = run.Note is null;
         foreach (string line in hasRun ? [] : _journal.OfManager)
         {
-            await context.Error.WriteLineAsync(PlainText.Of(line));
+            context.Error.WriteLine(PlainText.Of(line));
         }
 
         if (_journal.IsMasked)
@@ -70,14 +70,14 @@ internal sealed class JobOutput(IFleetApi api, AppletContext context, string uni
 
         if (_journal.FindLoss() is { } loss)
         {
-            await context.Error.WriteLineAsync($"The output of {unit} is incomplete: {loss}. Let the command write to a file.");
+            context.Error.WriteLine($"The output of {unit} is incomplete: {loss}. Let the command write to a file.");
             return false;
         }
 
         string? doubt = hasRun ? _journal.FindDoubt() : null;
         if ((failure ?? doubt) is { } reason)
         {
-            await context.Error.WriteLineAsync($"The output of {unit} may be incomplete: {reason}");
+            context.Error.WriteLine($"The output of {unit} may be incomplete: {reason}");
         }
 
         return true;

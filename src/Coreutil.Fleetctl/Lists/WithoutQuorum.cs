@@ -31,7 +31,7 @@ internal sealed class WithoutQuorum(LocalView view, FleetApiException refusal)
         catch (FleetApiException failure) when (failure.IsUnavailable)
         {
             var local = await ReadAsync(api, failure, cancel);
-            await context.Out.WriteAsync(local.Describe());
+            context.Out.Write(local.Describe());
             throw local.Fail("Bring back a majority of etcd's members. Until then, 'fleetctl logs' and 'exec' work for the units above.");
         }
     }

@@ -46,7 +46,7 @@ public sealed class UpgradeQuestions(AppletContext context, Action<string> repor
             return null;
         }
 
-        await context.Error.WriteAsync(question);
+        context.Error.Write(question);
 
         // A terminal's reader ignores the token.
         string? answer = await Task.Run(context.In.ReadLine, cancel).WaitAsync(cancel);

@@ -76,7 +76,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         {
             await TellDataAsync(deployment, request, cancel);
             await CheckAsync(deployment, cancel);
-            await context.Out.WriteAsync(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
+            context.Out.Write(IsQuietIfIdle ? "" : "Nothing to do: all units have these files.\n");
             await JudgeRoutesAsync(request, cancel);
             await TellRoutesAsync(subject: "the units have these files");
             return ExitCode.Success;
@@ -92,17 +92,17 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         await context.Out.WritePaintedAsync(table, CancellationToken.None);
         if (deployment.Texts is { } texts)
         {
-            await context.Out.WriteLineAsync(DeployDiff.Format(FileChange.Join(FileChange.Of(deployment.Plan)), texts));
+            context.Out.WriteLine(DeployDiff.Format(FileChange.Join(FileChange.Of(deployment.Plan)), texts));
         }
 
         foreach (var step in deployment.Plan.Steps.Where(step => step.Renames is not null))
         {
-            await context.Out.WriteLineAsync($"{step.Renames!.Unit} stops first, and then {step.Unit} takes over its data.");
+            context.Out.WriteLine($"{step.Renames!.Unit} stops first, and then {step.Unit} takes over its data.");
         }
 
         foreach (var step in deployment.Plan.Steps.Where(step => step is { FromTarget: not null, Machine: null }))
         {
-            await context.Out.WriteLineAsync($"{step.Unit} {(step.IsDemoting ? "stops, and is then only loaded" : "starts")}.");
+            context.Out.WriteLine($"{step.Unit} {(step.IsDemoting ? "stops, and is then only loaded" : "starts")}.");
         }
 
         await SurgeRun.TellAsync(deployment.Plan, request.IsSurge, context);
@@ -117,7 +117,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         }
 
         await JudgeRoutesAsync(request, cancel);
-        await context.Out.WriteAsync(_routes.Faults is [] ? $"Deployment {deployment.Number} is done.\n" : "");
+        context.Out.Write(_routes.Faults is [] ? $"Deployment {deployment.Number} is done.\n" : "");
         await TellRoutesAsync(subject: $"deployment {deployment.Number} has brought its files");
         return ExitCode.Success;
     }
@@ -160,7 +160,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
             if (!hasFailed && status.Reason is { Code: not ReasonCode.Incomplete } reason)
             {
                 hasFailed = true;
-                await context.Error.WriteLineAsync($"Deployment {number} failed: {reason.Text}. Restoring the old version.");
+                context.Error.WriteLine($"Deployment {number} failed: {reason.Text}. Restoring the old version.");
                 await TellCauseAsync(reason, limit => FailureReport.ReadAsync(api, deployment, limit), cancel);
             }
         }
@@ -244,9 +244,13 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         string unwanted = request.Undoes is null ? "has no file any more" : "is not in the old version";
         foreach (var note in deployment.Notes ?? [])
         {
-            await (note.Action == StepAction.Adopt
-                ? context.Out.WriteLineAsync($"{(request.IsDryRun ? "Would adopt" : "Adopted")} {note.Unit}")
-                : context.Error.WriteLineAsync($"{note.Unit} {unwanted}, but stays, because {note.Note}."));
+            if (note.Action == StepAction.Adopt)
+            {
+                context.Out.WriteLine($"{(request.IsDryRun ? "Would adopt" : "Adopted")} {note.Unit}");
+                continue;
+            }
+
+            context.Error.WriteLine($"{note.Unit} {unwanted}, but stays, because {note.Note}.");
         }
     }
 
@@ -266,11 +270,11 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         try
         {
             string report = await Observation.AskAsync(read, context.Time, cancel);
-            await context.Error.WriteAsync(report);
+            context.Error.Write(report);
         }
         catch (Exception unreadable) when (unreadable is FleetApiException or IOException)
         {
-            await context.Error.WriteLineAsync($"The journal of {reason.Unit} cannot be read: {unreadable.Message}");
+            context.Error.WriteLine($"The journal of {reason.Unit} cannot be read: {unreadable.Message}");
         }
     }
 
@@ -295,29 +299,29 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         bool canUndo = end.Phase == OperationPhase.Halted && await CanUndoAsync(deployment, cancel);
         string rollback = canUndo ? $" or run {Hint.ForApp(deployment.Plan.App, "rollback")}" : "";
         string logs = end.Reason?.Code == ReasonCode.NotPrepared ? "" : " 'fleetctl logs UNIT' shows the output of the new one.";
-        await context.Error.WriteLineAsync(end.Phase == OperationPhase.Restored
+        context.Error.WriteLine(end.Phase == OperationPhase.Restored
             ? $"The old version is restored.{logs}"
             : $"Deployment {deployment.Number} is halted: {end.Reason?.Text}.\n"
                 + $"The units may have different versions. Remove the cause, then deploy again{rollback}.");
         context.Error.Note(end.Warnings);
         foreach (string route in end.OpenRoutes ?? [])
         {
-            await context.Error.WriteLineAsync($"{route} is open to everyone until a deployment with its password succeeds.");
+            context.Error.WriteLine($"{route} is open to everyone until a deployment with its password succeeds.");
         }
 
         foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))
         {
-            await context.Error.WriteLineAsync($"{step.Unit} is a oneshot command. If it has begun with its new file, it keeps it.");
+            context.Error.WriteLine($"{step.Unit} is a oneshot command. If it has begun with its new file, it keeps it.");
         }
 
         foreach (var step in deployment.Plan.Steps.Where(step => step.Renames is not null && end.Phase == OperationPhase.Halted))
         {
-            await context.Error.WriteLineAsync($"To undo the rename, destroy {step.Unit}, and then start {step.Renames!.Unit}.");
+            context.Error.WriteLine($"To undo the rename, destroy {step.Unit}, and then start {step.Renames!.Unit}.");
         }
 
         foreach (var kept in end.Steps.Where(step => step.Action == StepAction.Skip))
         {
-            await context.Error.WriteLineAsync($"{kept.Unit} stays until you destroy it, because {kept.Note}.");
+            context.Error.WriteLine($"{kept.Unit} stays until you destroy it, because {kept.Note}.");
         }
     }
 

@@ -41,7 +41,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
 
             if (run.Result == RunResult.Failed || run.IsSkipped || !isComplete)
             {
-                await context.Error.WriteLineAsync($"{name} {run.Outcome}");
+                context.Error.WriteLine($"{name} {run.Outcome}");
             }
 
             await RemoveAsync();
@@ -55,7 +55,7 @@ internal sealed class JobRun(IFleetApi api, AppletContext context, string name)
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            await context.Error.WriteLineAsync($"Stopping {name}");
+            context.Error.WriteLine($"Stopping {name}");
             await RemoveAsync();
             throw;
         }

@@ -305,7 +305,7 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
         {
             if (!isSame)
             {
-                await WarnOfDifferenceAsync(present.Name, local.Path, cancel);
+                WarnOfDifference(present.Name, local.Path);
             }
 
             return false;
@@ -319,8 +319,8 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
 
         if (!replaceableStates.Contains(present.DesiredState))
         {
-            await context.Error.WriteLineAsync(
-                $"Warning: can not replace Unit({present.Name}) in state '{present.DesiredState}', use the appropriate command".AsMemory(), cancel);
+            context.Error.WriteLine(
+                $"Warning: can not replace Unit({present.Name}) in state '{present.DesiredState}', use the appropriate command");
             return false;
         }
 
@@ -349,14 +349,14 @@ internal sealed class UnitArguments(IFleetApi api, AppletContext context) : IDis
     }
 
     /// <param name="path">The unit's own file, or its template.</param>
-    private async Task WarnOfDifferenceAsync(string name, string path, CancellationToken cancel)
+    private void WarnOfDifference(string name, string path)
     {
         // One deployment replaces all instances of a template, so one warning is enough.
         if (OffersReplace || _differing.Add(path))
         {
             string advice = OffersReplace ? "Add --replace to override." : $"Use {Hint.Of("deploy", path)} to replace it.";
-            await context.Error.WriteLineAsync(
-                $"WARNING: Unit {name} in registry differs from local unit file {Path.GetFileName(path)}. {advice}".AsMemory(), cancel);
+            context.Error.WriteLine(
+                $"WARNING: Unit {name} in registry differs from local unit file {Path.GetFileName(path)}. {advice}");
         }
     }
 }

@@ -241,9 +241,8 @@ internal sealed class FleetctlSession
         if (api is RegistryApi registry && await registry.FindNewestVersionAsync(cancel) is { } newest && newest > Version.Parse(FleetVersion.Current))
         {
             string line = new('#', 68);
-            await Context.Error.WriteLineAsync(
-                $"{line}\nWARNING: fleetctl ({FleetVersion.Current}) is older than the newest registered\nmachine's fleet ({newest}); what it writes directly to etcd may not fit there.\nUse the fleetctl of that version, or --driver=API.\n{line}".AsMemory(),
-                cancel);
+            Context.Error.WriteLine(
+                $"{line}\nWARNING: fleetctl ({FleetVersion.Current}) is older than the newest registered\nmachine's fleet ({newest}); what it writes directly to etcd may not fit there.\nUse the fleetctl of that version, or --driver=API.\n{line}");
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class RemoteHost(SshSettings settings, AppletContext context) : 
                 throw;
             }
 
-            await context.Error.WriteLineAsync($"{Name}: ssh's shared login lacks the new group, so further connections get a new one");
+            context.Error.WriteLine($"{Name}: ssh's shared login lacks the new group, so further connections get a new one");
             await PassLimitAsync(() => AskFleetdAsync(cancel), cancel, hasLoggedIn: true);
         }
     }

@@ -37,17 +37,17 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
             }
             catch (ReleaseException failure)
             {
-                await _error.WriteLineAsync($"Error setting up: {failure.Message}\nNothing was changed.");
+                _error.WriteLine($"Error setting up: {failure.Message}\nNothing was changed.");
                 return ExitCode.Failure;
             }
             catch (Exception failure) when (failure is SshException or StepException or IOException or UnauthorizedAccessException)
             {
-                await _error.WriteLineAsync($"Error setting up: {failure.Message}\nThe next 'fleetctl setup' continues from here.");
+                _error.WriteLine($"Error setting up: {failure.Message}\nThe next 'fleetctl setup' continues from here.");
                 return ExitCode.Failure;
             }
             catch (OperationCanceledException) when (cancel.IsCancellationRequested)
             {
-                await _error.WriteLineAsync("A step that has begun runs to its end. The same command continues from there.");
+                _error.WriteLine("A step that has begun runs to its end. The same command continues from there.");
                 return ExitCode.Interrupted;
             }
         });
@@ -81,13 +81,13 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         string? network = parsed.GetValue(_network);
         if (FindMisuse([.. members, .. HostsIn(parsed.GetValue(_workers) ?? [])], options, network) is { } misuse)
         {
-            await _error.WriteLineAsync(misuse);
+            _error.WriteLine(misuse);
             return ExitCode.Usage;
         }
 
         if (parsed.GetValue(_mayDowngrade) && parsed.GetValue(_release) is null)
         {
-            await _error.WriteLineAsync("--downgrade needs the directory of the earlier release: add --release");
+            _error.WriteLine("--downgrade needs the directory of the earlier release: add --release");
             return ExitCode.Usage;
         }
 
@@ -95,7 +95,7 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         string? publicKey = parsed.GetValue(_publicKey);
         if (publicKey is not null && (publicKey.Length == 0 || parsed.GetValue(_release) is null))
         {
-            await _error.WriteLineAsync("--public-key needs the name of a file, and the release to verify in --release");
+            _error.WriteLine("--public-key needs the name of a file, and the release to verify in --release");
             return ExitCode.Usage;
         }
 
@@ -123,7 +123,7 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         if (publicKey is not null)
         {
             var signed = await Release.ReadListedAsync(source, ReleaseSigners.Read(publicKey), cancel);
-            await session.Context.Out.WriteLineAsync($"coreutil {signed.Version} is signed by {publicKey}");
+            session.Context.Out.WriteLine($"coreutil {signed.Version} is signed by {publicKey}");
             return signed;
         }
 
@@ -161,7 +161,7 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         string advice = commands is null ? "" : $"This command on your computer makes {changes}:\n{commands}\n";
         if (faults.Length > 0)
         {
-            await _error.WriteLineAsync($"{string.Join('\n', faults)}\n{advice}Nothing was changed.");
+            _error.WriteLine($"{string.Join('\n', faults)}\n{advice}Nothing was changed.");
             return ExitCode.Failure;
         }
 
@@ -170,7 +170,7 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
             await plan.Release!.FetchAsync(archive, cancel);
         }
 
-        await _error.WriteAsync(advice);
+        _error.Write(advice);
         await new SetupRun(plan, session.Context, cancel).RunAsync(isDryRun);
         if (commands is not null && !isDryRun)
         {
@@ -188,7 +188,7 @@ internal sealed class RemoteSetupCommand(FleetctlSession session)
         foreach (var (index, host) in hosts.Index())
         {
             await host.ReadConfigAsync(cancel);
-            await session.Context.Out.WriteLineAsync($"Surveying {host.Login}");
+            session.Context.Out.WriteLine($"Surveying {host.Login}");
             try
             {
                 await host.LogInAsync(cancel);

@@ -34,8 +34,8 @@ internal sealed class MachineCommands(FleetctlConnection connection, AppletConte
         int code = await connection.Ssh.RunAsync(address, sshPort, isForwardingAgent: false, LineOf(command), cancel);
         if (code == SshClient.OwnFailure)
         {
-            await context.Error.WriteLineAsync(
-                $"Without ssh: let the fleetd of {MachineLegend.ShortId(machineId, isFull: false)} listen where other machines reach it (listen, advertise_api in fleetd(8)).".AsMemory(), cancel);
+            context.Error.WriteLine(
+                $"Without ssh: let the fleetd of {MachineLegend.ShortId(machineId, isFull: false)} listen where other machines reach it (listen, advertise_api in fleetd(8)).");
         }
 
         return code;

@@ -51,7 +51,7 @@ internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi?
         string[] platform = architecture is null ? [] : [$"--platform=linux/{architecture}"];
         string[] arguments = ["build", .. platform, $"--tag={own}", .. file.FlagsFor(client.Engine), file.Context];
         var builder = client.ForTransfer() with { Directory = file.Directory, Log = TextWriter.Synchronized(context.Error) };
-        await context.Error.WriteLineAsync($"Building {file.Name} with {client.Engine}");
+        context.Error.WriteLine($"Building {file.Name} with {client.Engine}");
         await builder.ReadAsync(arguments, builder.RelayAsync, cancel);
         try
         {

@@ -69,7 +69,7 @@ internal sealed class MainUnits
             (var lines, next) = journal.ReadOn(next, JournalFilter.Everything);
             foreach (var line in lines)
             {
-                await (line.Identifier == JournalLine.Own ? _error : _output).WriteLineAsync(line.Text);
+                (line.Identifier == JournalLine.Own ? _error : _output).WriteLine(line.Text);
             }
 
             if (isLast && !next.IsBefore(end))

@@ -7,7 +7,7 @@ namespace Coreutil.Benchmarks.Groups;
 /// <summary>Many simulated machines with their registry in the built-in etcd, and in Debian's etcd 3.</summary>
 internal static class Fleet
 {
-    private const string Simulation = "tests/Coreutil.FleetSimulation/bin/Release/net10.0/Coreutil.FleetSimulation.dll";
+    private const string Simulation = "tests/Coreutil.FleetSimulation/bin/Release/net11.0/Coreutil.FleetSimulation.dll";
     private const int UnitsPerMachine = 10;
 
     public static string DebiansEtcd => Contender.DebiansProgram("etcd");

@@ -19,7 +19,7 @@ public sealed class VagrantTests
         // The image of Node.js is large, and the registry would have to compress it.
         foreach (string machine in (string[])["core-01", "core-02", "core-03"])
         {
-            await reader.RunAsync("core", machine, "docker import /node.tar node:24-alpine");
+            await reader.RunAsync("core", machine, "docker import /node.tar node:26-alpine");
         }
 
         await reader.FollowAsync("examples/web-app/README.md");

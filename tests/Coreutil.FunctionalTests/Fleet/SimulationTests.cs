@@ -8,7 +8,7 @@ public sealed class SimulationTests
     [Fact]
     public async Task An_idle_fleet_sends_few_requests_and_a_change_costs_the_same_in_any_fleet()
     {
-        string simulation = Path.Combine(Published.Root, "tests", "Coreutil.FleetSimulation", "bin", "Release", "net10.0", "Coreutil.FleetSimulation");
+        string simulation = Path.Combine(Published.Root, "tests", "Coreutil.FleetSimulation", "bin", "Release", "net11.0", "Coreutil.FleetSimulation");
         Assert.SkipUnless(File.Exists(simulation), "the simulation is not built: ./build.sh build");
         const int Machines = 30;
 

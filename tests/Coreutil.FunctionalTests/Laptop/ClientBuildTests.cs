@@ -39,7 +39,7 @@ public sealed class ClientBuildTests
         Assert.Equal(["Coreutil.Fleet.Model.dll /proc", "Coreutil.Fleet.Model.dll /sys"], uses);
 
         // The search finds both kinds before the trimmer has run.
-        var whole = FindUsesOfLinux($"{Published.Root}/src/Coreutil.Core/bin/Release/net10.0/Coreutil.Core.dll");
+        var whole = FindUsesOfLinux($"{Published.Root}/src/Coreutil.Core/bin/Release/net11.0/Coreutil.Core.dll");
         Assert.Contains("statx", whole);
         Assert.Contains(whole, use => use.StartsWith("/proc/", StringComparison.Ordinal));
     }

@@ -140,7 +140,8 @@ public sealed class PlannedStopTests : IAsyncDisposable
         using var visitor = new PageVisitor(ingresses, "a.test", new() { UseProxy = false });
         var operation = _site.RunAsync($"set -o pipefail; sleep 1; {command}");
         var visits = visitor.RunBesideAsync(operation);
-        while (await Task.WhenAny(visits, Task.Delay(5000)) != visits)
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(5));
+        while (await Task.WhenAny(visits, timer.WaitForNextTickAsync().AsTask()) != visits)
         {
             // An alert stays for 15 seconds. Those of the disks and the memory would be about the host of the tests.
             Assert.DoesNotMatch("Route|Ingress|Instance|Fleet", await _site.RunAsync("fleetctl alerts || true"));

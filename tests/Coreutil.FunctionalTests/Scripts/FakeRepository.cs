@@ -45,7 +45,7 @@ internal sealed class FakeRepository : IDisposable
         string testProgram = File.ReadAllText(Path.Combine(Published.Root, "tests", Functional, "Scripts", "fake-tests.sh"));
         Write($"tests/{Unit}/bin/Release/{Unit}", testProgram);
         Write($"tests/{Functional}/bin/Release/{Functional}", testProgram);
-        Write($"tests/{Unit}/bin/Release/net10.0/linux-x64/coreutil", "#!/bin/sh\n");
+        Write($"tests/{Unit}/bin/Release/net11.0/linux-x64/coreutil", "#!/bin/sh\n");
         Write("tests/repeatable-tests.txt", "");
         Write("tests/allowed-skips.txt", "");
         Write("tests/releases/1.0.0/commit", "missing\n");

@@ -68,6 +68,23 @@ public sealed class TestVerbTests : IDisposable
         Assert.Contains("lacks the commit 'newer'", (await _repository.BuildAsync("test-system")).Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("11.0.100", "tree/bin/dotnet")]
+    [InlineData("10.0.401", "cache/dotnet-10.0.401/lib/dotnet/dotnet")]
+    public async Task The_last_release_is_built_with_the_SDK_that_it_names(string version, string program)
+    {
+        _repository.Write("tests/releases/1.0.0/sdk", $"{version}\n");
+        _repository.Write("bin/dotnet", "#!/bin/sh\n[ $1 != --version ] || echo 11.0.100\n");
+        _repository.Write("cache/dotnet-10.0.401/lib/dotnet/dotnet", "#!/bin/sh\n");
+        _repository.Write("fakes", "from_conda() { [ \"$2\" = dotnet-sdk=10.0.401 ]; }\n");
+        _repository.Write("bin/git", "#!/bin/sh\n[ $1 != archive ] || tar -c -C release build.sh\n");
+        _repository.Write("release/build.sh", "#!/bin/sh\nmkdir \"$2\"; command -v dotnet >\"$2/sdk\"\n");
+
+        await _repository.BuildAsync("test-system");
+
+        Assert.EndsWith($"{program}\n", _repository.ReadAll("cache/releases/missing-unoptimized/installed"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Each_simulation_takes_new_seeds_and_prints_how_to_repeat_it()
     {
@@ -146,12 +163,12 @@ public sealed class TestVerbTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Pass", 0, "today\ntoday\ntoday\ntoday\n")]
+    [InlineData("Pass", 0, "today\ntoday\ntoday\ntoday\ntoday\n")]
     [InlineData("Fail", 1, "")]
     public async Task A_release_is_recorded_only_if_it_has_lost_nothing(string result, int exitCode, string recorded)
     {
         const string writeLists = "mkdir -p out/interface; echo today | tee out/interface/declarations.txt >out/interface/answers.txt";
-        _repository.Write("bin/dotnet", $"#!/bin/sh\n{writeLists}\n");
+        _repository.Write("bin/dotnet", $"#!/bin/sh\n{writeLists}\n[ $1 != --version ] || echo today\n");
         _repository.Write("scripts/record-data.sh", "#!/bin/sh\necho today >\"$2\"\n");
         _repository.Write("bin/git", "#!/bin/sh\necho today\n");
         _repository.Write("tests/releases/1.1.0/answers.txt", "earlier\n");

@@ -111,7 +111,8 @@ internal sealed class FullStore(SmallMember member, int valueBytes) : IDisposabl
     {
         long lease = (await _client.GrantAsync(ttlSeconds: 30)).ID;
         var filling = FillAsync(lease);
-        while (await Task.WhenAny(filling, Task.Delay(1000)) != filling)
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        while (await Task.WhenAny(filling, timer.WaitForNextTickAsync().AsTask()) != filling)
         {
             await _client.KeepAliveAsync(lease);
         }

@@ -65,7 +65,7 @@ public sealed class VirtualMachine : IAsyncLifetime
     {
         await PackFilesAsync();
         string kernel = Directory.GetFiles($"{_packages}/boot", "vmlinuz-*").Single();
-        string[] board = _isArm ? ["-machine", "virt", "-cpu", "cortex-a72"] : ["-machine", "q35", "-cpu", "qemu64"];
+        string[] board = _isArm ? ["-machine", "virt", "-cpu", "cortex-a72"] : ["-machine", "q35", "-cpu", "Nehalem"];
         string console = _isArm ? "ttyAMA0" : "ttyS0";
 
         // With a thread for each processor, QEMU 7.2 can miss that the kernel has patched its own code, which ends in "Oops: int3".

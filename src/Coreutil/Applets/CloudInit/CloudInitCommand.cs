@@ -22,12 +22,12 @@ internal static class CloudInitCommand
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            await context.Error.WriteLineAsync("coreos-cloudinit: interrupted before all steps were done: run this command again");
+            context.Error.WriteLine("coreos-cloudinit: interrupted before all steps were done: run this command again");
             return ExitCode.Interrupted;
         }
         catch (CloudInitException failure)
         {
-            await context.Error.WriteLineAsync($"coreos-cloudinit: {failure.Message}");
+            context.Error.WriteLine($"coreos-cloudinit: {failure.Message}");
             return ExitCode.Failure;
         }
     }
@@ -48,7 +48,7 @@ internal static class CloudInitCommand
         var userData = UserData.Read(data, DaemonChecks.All, addresses);
         if (userData.IsIgnition)
         {
-            await context.Out.WriteLineAsync("This is a config for Ignition, which applies it at the first boot. Nothing was done.");
+            context.Out.WriteLine("This is a config for Ignition, which applies it at the first boot. Nothing was done.");
             return ExitCode.Success;
         }
 

@@ -41,7 +41,7 @@ internal static class KeysApplet
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or JsonException)
         {
-            await context.Error.WriteLineAsync($"coreos-cloudinit: cannot write keys as user {name}: {failure.Reason()}");
+            context.Error.WriteLine($"coreos-cloudinit: cannot write keys as user {name}: {failure.Reason()}");
             return ExitCode.Failure;
         }
 

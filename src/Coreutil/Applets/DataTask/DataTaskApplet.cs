@@ -29,7 +29,7 @@ internal static class DataTaskApplet
                 return ExitCode.Success;
             }
 
-            await context.Error.WriteLineAsync($"{Declaration.Name}: {error}");
+            context.Error.WriteLine($"{Declaration.Name}: {error}");
             return ExitCode.Failure;
         });
         return root;

@@ -172,7 +172,7 @@ internal sealed class EtcdctlConnection(EtcdctlSession session, ParseResult pars
         };
         foreach (string warning in settings.CertificateWarnings(_context.Time.GetUtcNow()))
         {
-            await _context.Error.WriteLineAsync($"etcdctl: {warning}");
+            _context.Error.WriteLine($"etcdctl: {warning}");
         }
 
         return settings;

@@ -80,7 +80,7 @@ internal sealed partial class ConnectionFlags(AppletContext context, Given given
         };
         foreach (string warning in options.CertificateWarnings(context.Time.GetUtcNow()))
         {
-            await context.Error.WriteLineAsync($"etcdctl3: {warning}");
+            context.Error.WriteLine($"etcdctl3: {warning}");
         }
 
         return options;

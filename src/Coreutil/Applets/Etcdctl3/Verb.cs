@@ -55,7 +55,7 @@ internal sealed class Verb : Command
         }
         catch (Exception failure) when (Failure.CodeOf(failure) is { } code)
         {
-            await context.Error.WriteLineAsync($"Error: {failure.Reason()}");
+            context.Error.WriteLine($"Error: {failure.Reason()}");
             return code;
         }
     }

@@ -25,7 +25,7 @@ internal static class FleetdCommand
     {
         if (request.IsVersionAsked)
         {
-            await context.Out.WriteLineAsync($"fleetd version {FleetVersion.Current}");
+            context.Out.WriteLine($"fleetd version {FleetVersion.Current}");
             return ExitCode.Success;
         }
 
@@ -69,7 +69,7 @@ internal static class FleetdCommand
         }
         catch (Exception refused) when (refused is FleetStartException or JoinException)
         {
-            await context.Error.WriteLineAsync($"fleetd: {refused.Message}");
+            context.Error.WriteLine($"fleetd: {refused.Message}");
             return ExitCode.Failure;
         }
     }

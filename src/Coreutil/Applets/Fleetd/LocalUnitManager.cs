@@ -72,7 +72,7 @@ internal static class LocalUnitManager
             await UnitdClient.EnsureRunningAsync(options, context.ExecutablePath, UnitdApplet.Declaration.Name, context.Time, cancel);
             if (await new UnitdUpgrade(options.StateDirectory).TryAsync(cancel) is { } warning)
             {
-                await context.Error.WriteLineAsync($"warning: {warning}");
+                context.Error.WriteLine($"warning: {warning}");
             }
         }
         catch (SystemdException unreachable)

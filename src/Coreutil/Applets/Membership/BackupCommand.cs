@@ -25,7 +25,7 @@ internal static class BackupCommand
         {
             if (parsed.GetValue(keep) < 1)
             {
-                await context.Error.WriteLineAsync($"{applet}: --keep must be at least 1, because the new backup stays");
+                context.Error.WriteLine($"{applet}: --keep must be at least 1, because the new backup stays");
                 return ExitCode.Usage;
             }
 
@@ -46,12 +46,12 @@ internal static class BackupCommand
             Array.ForEach(result.Deleted, old => context.Error.WriteLine($"{applet}: deleted {old}"));
             foreach (string upload in result.MissingUploads)
             {
-                await context.Error.WriteLineAsync(
+                context.Error.WriteLine(
                     $"{applet}: warning: the backup lacks the upload {upload}, so older backups stay: deploy its directory again");
             }
 
             TellUpload(context, applet, result);
-            await context.Out.WriteLineAsync(result.Location);
+            context.Out.WriteLine(result.Location);
             return result;
         }
     }

@@ -23,19 +23,19 @@ internal static class ClusterCommand
         }
         catch (WrongOptionException wrong)
         {
-            await context.Error.WriteLineAsync($"{applet}: {wrong.Message}");
+            context.Error.WriteLine($"{applet}: {wrong.Message}");
             return ExitCode.Usage;
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
-            await context.Error.WriteLineAsync($"{applet}: interrupted before all steps were done: run this command again");
+            context.Error.WriteLine($"{applet}: interrupted before all steps were done: run this command again");
             return ExitCode.Interrupted;
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure) || failure is SetupException or JoinException or CloudInitException
             or BackupException or EtcdStartException
             or FleetStartException or FleetApiException or TlsFilesException or IOException or UnauthorizedAccessException)
         {
-            await context.Error.WriteLineAsync($"{applet}: {(Permission.IsDenied(failure) ? failure.Reason() : failure.Message)}");
+            context.Error.WriteLine($"{applet}: {(Permission.IsDenied(failure) ? failure.Reason() : failure.Message)}");
             return ExitCode.Failure;
         }
     }

@@ -19,7 +19,7 @@ internal static class LeaveCommand
             var place = findPlace(parsed);
             if (place.Files.Stage == Stage.Left)
             {
-                await context.Out.WriteLineAsync("This machine has left its cluster already.");
+                context.Out.WriteLine("This machine has left its cluster already.");
                 return;
             }
 

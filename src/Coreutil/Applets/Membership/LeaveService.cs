@@ -39,7 +39,7 @@ internal sealed class LeaveService(AppletContext daemon, ClusterPlace place, Can
         string? line;
         while ((line = await reader.ReadLineAsync(cancel)) is [Output or Error, ..])
         {
-            await (line[0] == Output ? context.Out : context.Error).WriteLineAsync(line[1..]);
+            (line[0] == Output ? context.Out : context.Error).WriteLine(line[1..]);
         }
 
         return line == Done;

@@ -31,10 +31,10 @@ internal static class ListCommand
         using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
         var facts = await ClusterFacts.ReadAsync(store, place.Applet, cancel);
         ListedMachine[] machines = [.. facts.Machines.OrderBy(RoleOf).ThenBy(machine => machine.Label, StringComparer.Ordinal)];
-        await context.Out.WriteAsync(isJson ? JsonOf(machines) : TableOf(machines, context, wantsVersions));
+        context.Out.Write(isJson ? JsonOf(machines) : TableOf(machines, context, wantsVersions));
         foreach (var machine in machines.Where(machine => machine.Running is { HasLostAddress: true }))
         {
-            await context.Error.WriteLineAsync(
+            context.Error.WriteLine(
                 $"{place.Applet}: warning: {machine.Label} no longer has its address: run 'coreutil {place.Applet} --address NEW' there");
         }
 
@@ -42,7 +42,7 @@ internal static class ListCommand
         if (!facts.Roster.IsClosed && unregistered.Length > 0)
         {
             string advice = Unregistered.Advise(unregistered, place.Applet);
-            await context.Error.WriteLineAsync($"{place.Applet}: warning: each certificate of the cluster's CA still counts: {advice}");
+            context.Error.WriteLine($"{place.Applet}: warning: each certificate of the cluster's CA still counts: {advice}");
         }
     }
 

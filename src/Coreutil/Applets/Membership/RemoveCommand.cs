@@ -166,7 +166,7 @@ internal sealed class RemoveCommand(AppletContext context, ClusterPlace place, b
     /// <exception cref="JoinException">The user has not agreed.</exception>
     internal static async Task ConfirmAsync(AppletContext context, string machine, CancellationToken cancel)
     {
-        await context.Error.WriteAsync($"Remove {machine} from the cluster, and revoke its key? [y/N] ");
+        context.Error.Write($"Remove {machine} from the cluster, and revoke its key? [y/N] ");
 
         // A terminal's reader ignores the token.
         string? answer = await Task.Run(context.In.ReadLine, cancel).WaitAsync(cancel);

@@ -53,7 +53,7 @@ internal sealed class TokenCommand(
         {
             var place = findPlace(parsed);
             using var store = new ClusterStore(place.Files, place.StoreSocket, context.Time);
-            await context.Out.WriteAsync(await work(parsed, place, store, cancel));
+            context.Out.Write(await work(parsed, place, store, cancel));
         }
     }
 
@@ -68,9 +68,9 @@ internal sealed class TokenCommand(
         var tokens = new WorkerTokens(place, store, context.Time);
         var (stored, token, addresses) = await tokens.CreateAsync(life, grant, parsed.GetValue(_allowsRoot), cancel);
         string command = $"{JoinToken.Variable}={token} {findProgram(parsed)} --join {addresses}";
-        await context.Error.WriteLineAsync(
+        context.Error.WriteLine(
             $"The token {stored.Id} admits workers until {JsonOutput.Show(stored.Expires)}. Keep it secret. It is shown only now.");
-        await context.Error.WriteLineAsync(grant.Apps.Length == 0
+        context.Error.WriteLine(grant.Apps.Length == 0
             ? "Its workers get no unit that is sticky, or has a secret or an upload. For those, create a token with --app NAME."
             : $"Its workers may get the secrets, uploads and data of {grant.Apps}.");
         return !_output.IsJson(parsed) ? $"{command}\n" : JsonOutput.OfObject(json =>

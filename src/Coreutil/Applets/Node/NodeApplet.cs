@@ -77,7 +77,7 @@ internal static class NodeApplet
             {
                 if (!IPAddress.TryParse(other, out var further))
                 {
-                    await context.Error.WriteLineAsync($"node: --listen {other} is no IP address");
+                    context.Error.WriteLine($"node: --listen {other} is no IP address");
                     return ExitCode.Usage;
                 }
 
@@ -86,7 +86,7 @@ internal static class NodeApplet
 
             if (parsed.GetValue(port) is < 1 or > ClusterMember.LastPort)
             {
-                await context.Error.WriteLineAsync($"node: --port {parsed.GetValue(port)} is not between 1 and {ClusterMember.LastPort}");
+                context.Error.WriteLine($"node: --port {parsed.GetValue(port)} is not between 1 and {ClusterMember.LastPort}");
                 return ExitCode.Usage;
             }
 
@@ -123,7 +123,7 @@ internal static class NodeApplet
             };
             if (!request.Ingress.IsEnabled && IngressConfig.FindUnused(choices.Ingress) is { } unused)
             {
-                await context.Error.WriteLineAsync($"node: note: {unused}");
+                context.Error.WriteLine($"node: note: {unused}");
             }
 
             return await NodeCommand.RunAsync(context, request, cancel);

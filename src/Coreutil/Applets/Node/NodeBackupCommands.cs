@@ -26,7 +26,7 @@ internal sealed class NodeBackupCommands(AppletContext context, string applet, F
         {
             if (parsed.GetValue(_port) is < 1 or > ClusterMember.LastPort)
             {
-                await context.Error.WriteLineAsync(
+                context.Error.WriteLine(
                     $"{applet}: --port {parsed.GetValue(_port)} is not between 1 and {ClusterMember.LastPort}");
                 return ExitCode.Usage;
             }
@@ -42,7 +42,7 @@ internal sealed class NodeBackupCommands(AppletContext context, string applet, F
             var node = ReadNode(parsed, choices);
             var plan = await restore.Begin(restore.Read(parsed)).RunForNodeAsync(node, hasAddress: choices.Address is not null, cancel);
             await restore.PrintAsync(plan, hasMember: true);
-            await context.Out.WriteLineAsync($"Start the node with --data-dir {node.DataDirectory}, and without --join.");
+            context.Out.WriteLine($"Start the node with --data-dir {node.DataDirectory}, and without --join.");
         }
     }
 

@@ -47,7 +47,7 @@ internal static partial class NodeCommand
         catch (Exception refused) when (refused is JoinException or EtcdStartException or FleetStartException or UnitdException
             or BackupException or ConfdException or TlsFilesException or IOException or UnauthorizedAccessException)
         {
-            await context.Error.WriteLineAsync($"node: {refused.Reason()}");
+            context.Error.WriteLine($"node: {refused.Reason()}");
             return ExitCode.Failure;
         }
     }

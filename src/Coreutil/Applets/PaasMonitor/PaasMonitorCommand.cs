@@ -26,19 +26,19 @@ internal static class PaasMonitorCommand
         }
         catch (IOException busy)
         {
-            await context.Error.WriteLineAsync($"paas-monitor: cannot listen on port {request.Port}: {busy.Message}; choose another with --port");
+            context.Error.WriteLine($"paas-monitor: cannot listen on port {request.Port}: {busy.Message}; choose another with --port");
             return ExitCode.Failure;
         }
 
         await using var running = server;
-        await context.Out.WriteLineAsync($"paas-monitor: {request.Name} serves on port {request.Port}");
+        context.Out.WriteLine($"paas-monitor: {request.Name} serves on port {request.Port}");
         try
         {
             await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, cancel);
         }
         catch (OperationCanceledException)
         {
-            await context.Out.WriteLineAsync($"paas-monitor: {request.Name} ends after {pages.RequestCount} requests");
+            context.Out.WriteLine($"paas-monitor: {request.Name} ends after {pages.RequestCount} requests");
         }
 
         return TerminatedExitCode;

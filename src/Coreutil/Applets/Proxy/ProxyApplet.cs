@@ -60,7 +60,7 @@ internal static class ProxyApplet
         }
         catch (Exception failure) when (failure is IOException or TimeoutException or UnauthorizedAccessException)
         {
-            await context.Error.WriteLineAsync($"{ProxyServer.ErrorMark}{failure.Message}");
+            context.Error.WriteLine($"{ProxyServer.ErrorMark}{failure.Message}");
             return ExitCode.Failure;
         }
     }

@@ -30,14 +30,14 @@ internal static class DowngradeCommand
             Requirements.Check();
             if (await FindObstacleAsync(wanted, context.Time, cancel) is { } obstacle)
             {
-                await context.Out.WriteLineAsync(obstacle);
+                context.Out.WriteLine(obstacle);
                 throw new SetupException($"this machine cannot go back to {wanted} yet, and nothing was changed");
             }
 
             if (!onlyChecks)
             {
                 await ReleaseGuard.PrepareDowngradeAsync(new(LocalCluster.Root), context.Time, cancel);
-                await context.Error.WriteLineAsync($"{applet}: this machine is ready for {wanted}");
+                context.Error.WriteLine($"{applet}: this machine is ready for {wanted}");
             }
         }
     }

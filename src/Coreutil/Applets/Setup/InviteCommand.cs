@@ -20,18 +20,18 @@ internal static class InviteCommand
         await using var invitations = new SetupInvitations(logs.CreateLogger("setup"), context.Time);
         foreach (string warning in await invitations.OfferAsync(isWorker, etcd, machines, cancel))
         {
-            await context.Error.WriteLineAsync($"setup: note: {warning}");
+            context.Error.WriteLine($"setup: note: {warning}");
         }
 
         string advice = machines == 1 ? "this line on the new machine" : "one of these lines on each new machine";
-        await context.Error.WriteLineAsync($"Run {advice}, in a shell of root, within {Invitations.Validity.TotalMinutes} minutes:");
+        context.Error.WriteLine($"Run {advice}, in a shell of root, within {Invitations.Validity.TotalMinutes} minutes:");
         var commands = new List<string>();
         for (int machine = 0; machine < machines; machine++)
         {
             commands.Add(await invitations.InviteAsync(cancel));
         }
 
-        await context.Out.WriteAsync(isJson ? JsonOutput.OfInvitations(commands, context.Time) : $"{string.Join('\n', commands)}\n");
+        context.Out.Write(isJson ? JsonOutput.OfInvitations(commands, context.Time) : $"{string.Join('\n', commands)}\n");
         await context.Out.FlushAsync(cancel);
         await invitations.WaitAsync(address => context.Error.WriteLine($"{address} has joined"), cancel);
     }

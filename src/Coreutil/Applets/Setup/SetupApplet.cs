@@ -106,7 +106,7 @@ internal static class SetupApplet
             int most = isWorker ? MostWorkers : MostMachines;
             if (count < 1 || count > most)
             {
-                await context.Error.WriteLineAsync(
+                context.Error.WriteLine(
                     string.Create(CultureInfo.InvariantCulture, $"setup: --machines {count} is not between 1 and {most}"));
                 return ExitCode.Usage;
             }

@@ -75,7 +75,7 @@ internal static class SetupCommand
             throw new BackupException("remove the cause, and run this command again");
         }
 
-        await context.Error.WriteLineAsync($"setup: this cluster has the ID {first.Cluster} in its snapshots");
-        await context.Error.WriteLineAsync($"setup: keep the file of the secret {secret} outside the cluster, because a recovery needs it");
+        context.Error.WriteLine($"setup: this cluster has the ID {first.Cluster} in its snapshots");
+        context.Error.WriteLine($"setup: keep the file of the secret {secret} outside the cluster, because a recovery needs it");
     }
 }

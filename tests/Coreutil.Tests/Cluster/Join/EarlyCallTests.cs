@@ -44,7 +44,7 @@ public sealed class EarlyCallTests
         await keys.SetAsync(paths.RosterEntry(file.Own.Id, false), Roster.WriteHost(file.Own with { State = caller }), new(), stop.Token);
 
         var call = forwarder.ReadAsync(new MachineState { Id = "called", ApiAddress = url }, "/", stop.Token);
-        await Task.WhenAny(call, Task.Delay(TimeSpan.FromSeconds(1)));
+        await Waiting.AnyAsync(TimeProvider.System, TimeSpan.FromSeconds(1), stop.Token, call);
         var watching = roster.RunAsync(keys, http: null!, paths, TimeProvider.System, stop.Token);
         var failure = await Record.ExceptionAsync(() => call);
 

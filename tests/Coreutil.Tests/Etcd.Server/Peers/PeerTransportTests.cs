@@ -31,7 +31,7 @@ public sealed class PeerTransportTests : IAsyncLifetime
         {
             // The transport disconnects from a removed member after one second.
             _time.Advance(TimeSpan.FromSeconds(1));
-            await Task.WhenAny(disposing, Task.Delay(1));
+            await Task.Delay(1);
         }
 
         await disposing;

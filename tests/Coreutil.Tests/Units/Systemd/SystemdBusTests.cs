@@ -120,7 +120,8 @@ public sealed class SystemdBusTests : IAsyncLifetime
     private async Task CallAsync(string member)
     {
         var call = _bus.CallManagerAsync(member, [], TestContext.Current.CancellationToken);
-        while (await Task.WhenAny(call, Task.Delay(1)) != call)
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(1));
+        while (await Task.WhenAny(call, timer.WaitForNextTickAsync().AsTask()) != call)
         {
             if (_time.Awaited.Length > 0)
             {

@@ -30,7 +30,7 @@ internal static class AuthCommand
                 session.Answer(parsed, done + "\n", writer => writer.WriteBoolean("enabled"u8, enables));
                 if (enables && await FindWarningAsync(session.Context, client, limit) is { } warning)
                 {
-                    await session.Context.Error.WriteLineAsync($"etcdctl: warning: {warning}");
+                    session.Context.Error.WriteLine($"etcdctl: warning: {warning}");
                 }
             });
     }

@@ -46,7 +46,7 @@ internal static class ClusterHealthCommand
                 return isHealthy ? ExitCode.Success : EtcdctlExit.ClusterNotHealthy;
             }
 
-            await output.WriteAsync("\nnext check after 10 second...\n\n");
+            output.Write("\nnext check after 10 second...\n\n");
             await Task.Delay(_interval, session.Context.Time, cancel);
         }
     }
@@ -62,7 +62,7 @@ internal static class ClusterHealthCommand
         }
         catch (Exception failure) when (failure is EtcdUnavailableException or EtcdApiException or EtcdProtocolException)
         {
-            await session.Context.Out.WriteLineAsync("cluster may be unhealthy: failed to list members");
+            session.Context.Out.WriteLine("cluster may be unhealthy: failed to list members");
             if (failure is EtcdApiException refused)
             {
                 bool needsUser = refused.IsDenied && !client.Http.HasUser;

@@ -50,27 +50,27 @@ internal static class DumpCommand
     private static async Task<int> RunAsync(EtcdctlClient client, AppletContext context, string[] named, CancellationToken cancel)
     {
         bool isProtected = await client.IsAuthenticationOnAsync(cancel);
-        await context.Out.WriteLineAsync(new DumpMark.Start(isProtected).ToJson());
+        context.Out.WriteLine(new DumpMark.Start(isProtected).ToJson());
 
         string[] roots = named.Length > 0 ? named : ["/"];
         var gaps = await DumpGaps.BeginAsync(client, cancel);
         long count = await WriteAsync(client.Keys, context.Out, roots, context.Progress, cancel, gaps);
-        await context.Out.WriteLineAsync(new DumpMark.End(count).ToJson());
+        context.Out.WriteLine(new DumpMark.End(count).ToJson());
 
         foreach (string warning in await gaps.FindAsync(roots, cancel))
         {
-            await context.Error.WriteLineAsync($"etcdctl: warning: {warning}");
+            context.Error.WriteLine($"etcdctl: warning: {warning}");
         }
 
         // The v2 API does not tell whether there are hidden keys. A script that dumps every night would get this line every night.
         if (context.ErrorTerminal is not null && !gaps.CanList)
         {
-            await context.Error.WriteLineAsync("etcdctl: a key or directory whose name begins with _ is dumped only if you name it");
+            context.Error.WriteLine("etcdctl: a key or directory whose name begins with _ is dumped only if you name it");
         }
 
         if (isProtected)
         {
-            await context.Error.WriteLineAsync("etcdctl: warning: authentication is on in the source. " + NoUsers);
+            context.Error.WriteLine("etcdctl: warning: authentication is on in the source. " + NoUsers);
         }
 
         return ExitCode.Success;

@@ -38,7 +38,7 @@ internal static class GetCommand
             if (await MayBeOfV3Async(keys, context, key, cancel))
             {
                 string hint = ShellWord.InSentence(ShellWord.Line("etcdctl3 get", [key]));
-                await context.Error.WriteLineAsync($"etcdctl: this get of etcdctl 2 reads /{key}: for the key of a put, run {hint}");
+                context.Error.WriteLine($"etcdctl: this get of etcdctl 2 reads /{key}: for the key of a put, run {hint}");
             }
 
             throw;

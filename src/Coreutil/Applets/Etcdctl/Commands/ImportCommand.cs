@@ -40,7 +40,7 @@ internal static class ImportCommand
         bool isJson = session.IsJson(parsed);
         if (!isJson)
         {
-            await session.Context.Out.WriteLineAsync($"starting to import snapshot {request.Path} with {request.Clients} clients");
+            session.Context.Out.WriteLine($"starting to import snapshot {request.Path} with {request.Clients} clients");
         }
 
         await client.BeginImportAsync(cancel);

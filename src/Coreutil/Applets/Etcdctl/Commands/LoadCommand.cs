@@ -84,17 +84,17 @@ internal static class LoadCommand
 
         foreach (string warning in dump.Warnings)
         {
-            await context.Error.WriteLineAsync($"etcdctl: warning: {warning}");
+            context.Error.WriteLine($"etcdctl: warning: {warning}");
         }
 
         if (dump.Records == 0)
         {
-            await context.Error.WriteLineAsync("etcdctl: warning: the dump has no keys");
+            context.Error.WriteLine("etcdctl: warning: the dump has no keys");
         }
 
         if (dump.IsProtected && !await client.IsAuthenticationOnAsync(cancel))
         {
-            await context.Error.WriteLineAsync(
+            context.Error.WriteLine(
                 "etcdctl: warning: authentication was on in the source, and is off here. " + DumpCommand.NoUsers);
         }
 
@@ -117,7 +117,7 @@ internal static class LoadCommand
             return new(gateway);
         }
 
-        await error.WriteLineAsync($"etcdctl: warning: {key} is both a key and a directory, which needs the v3 API: see etcdctl enable-v3");
+        error.WriteLine($"etcdctl: warning: {key} is both a key and a directory, which needs the v3 API: see etcdctl enable-v3");
         return null;
     }
 

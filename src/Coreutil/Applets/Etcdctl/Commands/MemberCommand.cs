@@ -145,7 +145,7 @@ internal static class MemberCommand
         }
         catch (EtcdApiException refused) when (refused.IsDenied)
         {
-            await error.WriteLineAsync($"etcdctl: the leader is not shown: {refused.Message}; to see it, log in with the role root");
+            error.WriteLine($"etcdctl: the leader is not shown: {refused.Message}; to see it, log in with the role root");
             return null;
         }
         catch (Exception none) when (none is EtcdApiException or EtcdUnavailableException)

@@ -16,7 +16,7 @@ internal static class JobCommand
             var names = await session.NamesAsync(parsed.GetRequiredValue(units));
             if (verb == "start" && names.Any(ShellPattern.IsPattern) && !parsed.GetValue(session.Options.All))
             {
-                await session.Context.Error.WriteLineAsync("""
+                session.Context.Error.WriteLine("""
                     Warning: unitctl start called with a glob pattern.
                     Hint: unit globs expand to loaded units, so start will usually have no effect.
                           Passing --all will also load units which are pulled in by other units.

@@ -16,7 +16,7 @@ internal static class KillCommand
             string signal = parsed.GetRequiredValue(session.Options.Signal);
             if (Signals.Parse(signal) is not { } number)
             {
-                await session.Context.Error.WriteLineAsync($"Failed to parse signal string \"{signal}\".");
+                session.Context.Error.WriteLine($"Failed to parse signal string \"{signal}\".");
                 return ExitCode.Failure;
             }
 

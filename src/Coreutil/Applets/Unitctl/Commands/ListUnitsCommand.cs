@@ -28,7 +28,7 @@ internal static class ListUnitsCommand
         string[] types = UnitctlSession.Words(parsed.GetValue(session.Options.Types));
         if (types.FirstOrDefault(type => !_types.Contains(type) && !_loadStates.Contains(type)) is { } unknown)
         {
-            await session.Context.Error.WriteLineAsync($"Unknown unit type or load state '{unknown}'.\nUse one of {string.Join(' ', _types)}, or a load state: {string.Join(' ', _loadStates)}.");
+            session.Context.Error.WriteLine($"Unknown unit type or load state '{unknown}'.\nUse one of {string.Join(' ', _types)}, or a load state: {string.Join(' ', _loadStates)}.");
             return ExitCode.Failure;
         }
 

@@ -30,7 +30,7 @@ internal static class ShowCommand
             {
                 if (name.Length == 0)
                 {
-                    await session.Context.Out.WriteLineAsync();
+                    session.Context.Out.WriteLine();
                 }
                 else if (wanted.Length > 0 ? wanted.Contains(name) : value.Length > 0 || parsed.GetValue(options.All))
                 {

@@ -49,7 +49,7 @@ internal static partial class VerifyCommand
             }
             catch (FleetApiException refused)
             {
-                await session.Context.Error.WriteLineAsync($"unitctl: {refused.Message}\n{refused.Advice}".TrimEnd());
+                session.Context.Error.WriteLine($"unitctl: {refused.Message}\n{refused.Advice}".TrimEnd());
                 return false;
             }
         }
@@ -85,7 +85,7 @@ internal static partial class VerifyCommand
             catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
             {
                 isClean = false;
-                await context.Error.WriteLineAsync($"unitctl: {unreadable.Reason()}");
+                context.Error.WriteLine($"unitctl: {unreadable.Reason()}");
             }
         }
 
@@ -138,7 +138,7 @@ internal static partial class VerifyCommand
         }
         catch (FleetApiException refused)
         {
-            await context.Error.WriteLineAsync($"WARNING: 'fleetctl deploy' would refuse these files: {refused.Message}");
+            context.Error.WriteLine($"WARNING: 'fleetctl deploy' would refuse these files: {refused.Message}");
         }
     }
 }
