@@ -71,8 +71,7 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
 
     public void AddDirectory(FetchItem item, string name) => MakeDirectory(item, PathOf(item, name));
 
-    /// <param name="inspect">Sees each part of the content.</param>
-    public void AddFile(FetchItem item, TreeFile file, Stream content, Action<ReadOnlySpan<byte>>? inspect = null)
+    public void AddFile(FetchItem item, TreeFile file, Stream content)
     {
         // Holes count too, because a file system may fill them.
         Reserve(item, file.Length);
@@ -85,7 +84,6 @@ internal sealed class TreeWriter(string root, ulong limit, CancellationToken can
                     cancel.ThrowIfCancellationRequested();
                     var part = _buffer.AsSpan(0, (int)Math.Min(_buffer.Length, length - written));
                     content.ReadExactly(part);
-                    inspect?.Invoke(part);
                     RandomAccess.Write(handle, part, offset + written);
                     written += part.Length;
                 }

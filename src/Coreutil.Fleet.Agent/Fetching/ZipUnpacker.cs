@@ -20,8 +20,6 @@ internal static class ZipUnpacker
         + "└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀"
         + "αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u00A0";
 
-    private static readonly uint[] _crcTable = [.. Enumerable.Range(0, 256).Select(CrcOfByte)];
-
     public static void Unpack(FetchItem item, Stream file, TreeWriter tree)
     {
         using var metered = new MeteredStream(file, () => TreeWriter.TooManyEntries(item)) { Allowance = MaxIndexBytes };
@@ -108,37 +106,12 @@ internal static class ZipUnpacker
         return Encoding.UTF8.GetString(target);
     }
 
-    // ZipArchive does not compare the CRC-32 of an entry.
     private static void AddFile(FetchItem item, ZipArchiveEntry entry, TreeFile file, TreeWriter tree)
     {
-        uint crc = uint.MaxValue;
         using var content = entry.Open();
-        tree.AddFile(item, file, content, part => crc = UpdateCrc(crc, part));
-        if (~crc != entry.Crc32)
-        {
-            throw new InvalidDataException("an entry has a wrong CRC-32");
-        }
-    }
+        tree.AddFile(item, file, content);
 
-    private static uint UpdateCrc(uint crc, ReadOnlySpan<byte> bytes)
-    {
-        foreach (byte next in bytes)
-        {
-            crc = _crcTable[(byte)crc ^ next] ^ (crc >> 8);
-        }
-
-        return crc;
-    }
-
-    private static uint CrcOfByte(int value)
-    {
-        const uint Polynomial = 0xEDB88320;
-        uint crc = (uint)value;
-        for (int bit = 0; bit < 8; bit++)
-        {
-            crc = (crc & 1) == 0 ? crc >> 1 : (crc >> 1) ^ Polynomial;
-        }
-
-        return crc;
+        // ZipArchive compares the CRC-32 when a read meets the end.
+        content.ReadByte();
     }
 }
