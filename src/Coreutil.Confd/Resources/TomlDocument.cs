@@ -153,5 +153,6 @@ internal sealed partial class TomlDocument
     private static partial Regex PlaceAndReason();
 }
 
+[TomlSourceGenerationOptions(DuplicateKeyHandling = TomlDuplicateKeyHandling.LastWins)]
 [TomlSerializable(typeof(TomlTable))]
 internal sealed partial class TomlTables : TomlSerializerContext;
