@@ -84,6 +84,13 @@ internal sealed class Delivery(HttpContext http, BackendPool pool, string target
 
         HasResponse = true;
         client.OnResponse(response);
+
+        // Kestrel refuses such a phrase, which YARP would turn into the status 502.
+        if (response.ReasonPhrase.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+        {
+            response.ReasonPhrase = null;
+        }
+
         _reuse = ReuseRules.After(request.Method, _hasBody, response, client.HasEarlyResponse);
         return response;
     }

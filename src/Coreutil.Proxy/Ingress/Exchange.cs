@@ -1,7 +1,6 @@
 using System.Net;
 using Coreutil.Proxy.Sites;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
 using Yarp.ReverseProxy.Forwarder;
 
@@ -47,12 +46,6 @@ internal sealed class Exchange(HttpContext http, ServedRoute route, Delivery del
         MergeEqualLengths(proxyResponse);
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
         var response = http.Response;
-
-        // Kestrel would write control bytes unchecked, and question marks for all beyond ASCII.
-        if (proxyResponse.ReasonPhrase.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-        {
-            http.Features.GetRequiredFeature<IHttpResponseFeature>().ReasonPhrase = null;
-        }
 
         // YARP drops this header, but only the application can know whether its host is ready for it.
         if (proxyResponse.Headers.NonValidated.TryGetValues(HeaderNames.StrictTransportSecurity, out var policies))

@@ -58,7 +58,7 @@ public sealed class IngressPasswordTests : IAsyncDisposable
         var open = await ServeAsync();
         await StartAsync(open, open.GuardedBy("ann:1") with { Prefix = "/admin" }, open with { Prefix = "/admin/public" });
         const string Spellings = @"/admin /admin/ /admin?a /ADMIN //admin /%61dmin /%2561dmin /admin%2Fa /%2Fadmin /admin;a /;a/admin "
-            + @"/admin. /admin%20 /admin#a /admin\a /./admin /a/../admin /a/..%2Fadmin /a/..;/admin /admin/../a /admin/public/..%2Fa "
+            + @"/admin. /admin%20 /admin\a /./admin /a/../admin /a/..%2Fadmin /a/..;/admin /admin/../a /admin/public/..%2Fa "
             + "/admin/public/%2e%2e/a http://127.0.0.1/admin";
 
         foreach (string path in Spellings.Split(' '))
@@ -66,6 +66,7 @@ public sealed class IngressPasswordTests : IAsyncDisposable
             Assert.True(await StatusAsync(path) is "401" or "404", path);
         }
 
+        Assert.Equal("400", await StatusAsync("/admin#a"));
         Assert.Empty(_seenLogins);
         foreach (string path in (string[])["/", "/administrator", "/a/admin", "/?/../admin", "/admin/public/a"])
         {
