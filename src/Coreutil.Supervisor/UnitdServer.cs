@@ -181,7 +181,7 @@ public sealed class UnitdServer : IDisposable
             : new UnitdReply();
         try
         {
-            await using var stream = new NetworkStream(new Socket(new SafeSocketHandle(client, ownsHandle: true)), ownsSocket: true);
+            await using var stream = new NetworkStream(SocketDescriptor.Adopt(client), ownsSocket: true);
             await stream.WriteAsync(Encoding.UTF8.GetBytes($"{JsonSerializer.Serialize(reply, UnitdJson.Default.UnitdReply)}\n"));
         }
         catch (IOException)

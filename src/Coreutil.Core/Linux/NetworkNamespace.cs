@@ -32,6 +32,6 @@ public static class NetworkNamespace
         var visitor = new Thread(() => descriptor = TryJoin($"/proc/{pid}/ns/net") ? LibC.Socket(Internet, flags, 0) : -1);
         visitor.Start();
         visitor.Join();
-        return descriptor < 0 ? null : new(new SafeSocketHandle(descriptor, ownsHandle: true));
+        return descriptor < 0 ? null : SocketDescriptor.Adopt(descriptor);
     }
 }

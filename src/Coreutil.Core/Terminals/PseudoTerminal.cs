@@ -19,7 +19,7 @@ public sealed class PseudoTerminal : IDisposable
     {
         const int Flags = LibC.OpenReadWrite | LibC.OpenCloseOnExec | NotControlling;
         _descriptor = SystemError.Check(LibC.Open("/dev/ptmx", Flags, 0), "open /dev/ptmx");
-        _master = new(new SafeSocketHandle(_descriptor, ownsHandle: true));
+        _master = SocketDescriptor.Adopt(_descriptor);
         int unlocked = 0;
         int number = 0;
         SystemError.Check(LibC.DeviceControl(_descriptor, LockRequest, &unlocked), "unlockpt");

@@ -38,7 +38,7 @@ internal sealed class Listeners(List<Socket> inherited) : IDisposable
 
     /// <summary>Returns a copy without FD_CLOEXEC. When .NET closes any other socket, it may shut that down for all processes.</summary>
     public static Socket Share(int descriptor) => LibC.FileControl(descriptor, LibC.DuplicateFrom, 0) is >= 0 and var copy
-        ? new(new SafeSocketHandle(copy, ownsHandle: true))
+        ? SocketDescriptor.Adopt(copy)
         : throw new SocketException();
 
     /// <exception cref="SocketException">The address is in use or forbidden.</exception>

@@ -125,7 +125,7 @@ public sealed class GuardLink
     /// <summary>Returns a kept socket. Null if there is none, or if its path was deleted and no client would find it.</summary>
     public Socket? TryTakeSocket(string key)
     {
-        var socket = TryTakeDescriptor(key) is { } descriptor ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : null;
+        var socket = TryTakeDescriptor(key) is { } descriptor ? SocketDescriptor.Adopt(descriptor) : null;
         if (socket?.LocalEndPoint?.ToString() is { } address && (address.StartsWith('@') || File.Exists(address)))
         {
             return socket;
