@@ -41,7 +41,15 @@ internal static partial class FailureReport
         }
 
         var entries = (await journal.ToListAsync(cancel)).Select(JournalEntry.Parse).OfType<JournalEntry>();
-        return Format(unit, [.. entries.Where(entry => entry.Time >= begin && entry.Time <= end)]);
+        return Format(unit, CutAt(end, [.. entries.Where(entry => entry.Time >= begin)]));
+    }
+
+    /// <summary>journald dates an entry when it reads it, so on a busy machine the manager's line about the exit can come later.</summary>
+    internal static JournalEntry[] CutAt(DateTimeOffset failure, JournalEntry[] entries)
+    {
+        var late = entries.Where(entry => entry.Time > failure && entry.IsOfManager);
+        var ofSameRun = late.TakeWhile(entry => !Says(entry, "Stop") && !Says(entry, "Start"));
+        return [.. entries.Where(entry => entry.Time <= failure), .. ofSameRun];
     }
 
     /// <param name="entries">The journal from the begin of the deployment to the failure.</param>

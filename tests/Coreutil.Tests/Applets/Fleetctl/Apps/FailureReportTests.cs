@@ -50,6 +50,25 @@ public sealed class FailureReportTests
         Assert.Equal("The last lines of web:\n  new\n", report);
     }
 
+    [Theory]
+    [InlineData("web: Failed with result 'exit-code'.", "web exited with code 7.")]
+    [InlineData("Stopping web...", "The last lines of web:")]
+    [InlineData("Started web.", "The last lines of web:")]
+    public void An_exit_that_the_journal_has_read_after_the_failure_counts_until_the_restore(string between, string beginning)
+    {
+        var (failure, later) = (DateTimeOffset.UnixEpoch, DateTimeOffset.MaxValue);
+        JournalEntry[] entries =
+        [
+            new(failure, false, "no table"), new(later, true, between), new(later, false, "restored"),
+            new(later, true, "web: Main process exited, code=exited, status=7"),
+        ];
+
+        string report = FailureReport.Format("web", FailureReport.CutAt(failure, entries));
+
+        Assert.StartsWith(beginning, report, StringComparison.Ordinal);
+        Assert.DoesNotContain("restored", report, StringComparison.Ordinal);
+    }
+
     private static string Format(params string[] lines) =>
         FailureReport.Format("web", [.. lines.Select(line => new JournalEntry(default, line.StartsWith('>'), line.TrimStart('>')))]);
 }
