@@ -22,8 +22,8 @@ public sealed class IngressTargetTests : IAsyncDisposable
         {
             string? expected = value switch
             {
-                '\0' or '\r' or '\n' => null,
-                > ' ' and <= '~' => $"/?a{value}z",
+                <= ' ' or '#' or '\x7F' => null,
+                <= '~' => $"/?a{value}z",
                 _ => $"/?a%{(int)value:X2}z",
             };
             Assert.Equal(expected, await SendAsync(Encoding.Latin1.GetBytes($"/?a{value}z")));
