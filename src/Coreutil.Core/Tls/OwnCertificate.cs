@@ -23,6 +23,13 @@ internal static class OwnCertificate
             throw new CryptographicException("the first file has no line BEGIN CERTIFICATE: give the certificate in PEM format");
         }
 
+        // A named curve is an object identifier, and explicit parameters are a sequence (RFC 5480 §2.1.1).
+        if (chain[0].PublicKey is { Oid.Value: EllipticCurve, EncodedParameters.RawData: [0x30, ..] })
+        {
+            const string Cause = "the certificate's curve has explicit parameters in place of a name";
+            throw new CryptographicException($"{Cause}: {CertificateCheck.IssueAnew}");
+        }
+
         if (isRenewal && CertificateStrength.FindUnusable(chain) is { } unusable)
         {
             throw new CryptographicException($"the certificate {unusable}: {CertificateCheck.IssueAnew}");
@@ -59,12 +66,6 @@ internal static class OwnCertificate
         if (key.Contains("ENCRYPTED", StringComparison.Ordinal))
         {
             return "the key is protected by a passphrase: write a copy without one with 'openssl pkey'";
-        }
-
-        // A named curve is an object identifier, and explicit parameters are a sequence (RFC 5480 §2.1.1).
-        if (certificate.PublicKey is { Oid.Value: EllipticCurve, EncodedParameters.RawData: [0x30, ..] })
-        {
-            return $"the certificate's curve has explicit parameters in place of a name: {CertificateCheck.IssueAnew}";
         }
 
         return certificate.PublicKey.Oid.Value is Rsa or EllipticCurve
