@@ -35,9 +35,6 @@ public static class AuthorizedKeys
     public static unsafe void ChangeAs(string root, UserEntry user, string input, Action<string> log)
     {
         var change = JsonSerializer.Deserialize(input, KeyJson.Default.KeyChange) ?? throw new JsonException("the input is null");
-
-        // The name of a staged file is random. The runtime opens /dev/urandom at its first use, and an image has none.
-        _ = Guid.NewGuid();
         SystemError.Check(LibC.ChangeRoot(root), "chroot");
         SystemError.Check(LibC.ChangeDirectory("/"), "chdir");
         SystemError.Check(LibC.SetGroups(0, null), "setgroups");

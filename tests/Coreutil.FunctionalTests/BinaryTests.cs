@@ -36,13 +36,16 @@ public sealed class BinaryTests : IDisposable
     }
 
     [Theory]
-    [InlineData("", "/proc and /dev/null and /dev/urandom: mount proc on /proc, and a devtmpfs on /dev")]
-    [InlineData("mkdir proc; mount -t proc proc proc", "/dev/null and /dev/urandom: mount a devtmpfs on /dev")]
-    [InlineData("mkdir dev; mknod dev/null c 1 3; mknod dev/urandom c 1 9", "/proc: mount proc on /proc")]
+    [InlineData("", "/proc and /dev/null: mount proc on /proc, and a devtmpfs on /dev")]
+    [InlineData("mkdir proc; mount -t proc proc proc", "/dev/null: mount a devtmpfs on /dev")]
+    [InlineData("mkdir dev; mknod dev/null c 1 3", "/proc: mount proc on /proc")]
     public async Task A_program_that_fails_in_a_bare_root_directory_names_what_it_lacks(string preparation, string missing)
     {
         Assert.SkipUnless(Environment.UserName == "root", "chroot needs root");
-        string[] calls = ["etcd", "node", "unitd", "coreos-cloudinit --from-file /user-data", "fleetctl list-units"];
+        string[] needingProc = missing.Contains("/proc", StringComparison.Ordinal)
+            ? ["etcd", "node", "coreos-cloudinit --from-file /user-data"]
+            : [];
+        string[] calls = [.. needingProc, "unitd", "fleetctl list-units"];
 
         foreach (string call in calls)
         {

@@ -16,11 +16,13 @@ public static class KernelFiles
             return null;
         }
 
-        string[] devices = Array.FindAll(["/dev/null", "/dev/urandom"], device => !File.Exists(device));
-        string[] names = Directory.Exists("/proc/self") ? devices : ["/proc", .. devices];
-        string[] mounts = [.. names.Select(name => name == "/proc" ? "proc on /proc" : "a devtmpfs on /dev").Distinct()];
-        return names.Length == 0
-            ? null
-            : $"the cause may be that this system lacks {string.Join(" and ", names)}: mount {string.Join(", and ", mounts)}";
+        string? lack = (Directory.Exists("/proc/self"), File.Exists("/dev/null")) switch
+        {
+            (false, false) => "/proc and /dev/null: mount proc on /proc, and a devtmpfs on /dev",
+            (false, true) => "/proc: mount proc on /proc",
+            (true, false) => "/dev/null: mount a devtmpfs on /dev",
+            _ => null,
+        };
+        return lack is null ? null : $"the cause may be that this system lacks {lack}";
     }
 }

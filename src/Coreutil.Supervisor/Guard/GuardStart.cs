@@ -10,10 +10,10 @@ public static class GuardStart
     /// <inheritdoc cref="GuardProcess.Run"/>
     public static int Run(string executable, TextWriter error, TimeProvider time, CancellationToken cancel)
     {
-        // Each start of a unit reads random numbers from this device.
-        if (!File.Exists("/dev/urandom"))
+        // Each start of a unit opens this device as its input.
+        if (!File.Exists("/dev/null"))
         {
-            throw new UnitdException("/dev/urandom is missing: mount a devtmpfs on /dev first");
+            throw new UnitdException("/dev/null is missing: mount a devtmpfs on /dev first");
         }
 
         // The image gets the signals that come before it has its handlers. The GuardMemory of an upgrade passes through unread.

@@ -32,7 +32,7 @@ public sealed class HostInitTests : IDisposable
     }
 
     [Fact]
-    public async Task On_a_host_without_random_numbers_the_missing_device_is_named()
+    public async Task On_a_host_without_devices_the_missing_one_is_named()
     {
         Assert.SkipUnless(Environment.UserName == "root", "chroot needs root");
         await ShellAsync($"mkdir -p bin proc && cp '{Published.Binary}' bin/");
@@ -40,7 +40,7 @@ public sealed class HostInitTests : IDisposable
         var outcome = await Published.RunAsync("/usr/sbin/chroot", [_directory.Path, "/bin/coreutil", "unitd"]);
 
         Assert.Equal(1, outcome.ExitCode);
-        Assert.StartsWith("coreutil: /dev/urandom is missing: mount a devtmpfs on /dev first\n", outcome.Error, StringComparison.Ordinal);
+        Assert.StartsWith("coreutil: /dev/null is missing: mount a devtmpfs on /dev first\n", outcome.Error, StringComparison.Ordinal);
     }
 
     // OpenRC cannot be installed beside another init system. Its packages are therefore only unpacked, and mounted over /usr and /etc for the test.
