@@ -130,7 +130,9 @@ if ! $is_once; then
     say ""
     fleetctl list-units 2>/dev/null || true
     say ""
-    say "nginx has $(upstreams) upstreams; answering now: $(answering | tr '\n' ' ')"
+    # One substitution to a command, because bash 5.2 takes a trap that runs between two of them for a syntax error.
+    count=$(upstreams)
+    say "nginx has $count upstreams; answering now: $(answering | tr '\n' ' ')"
     # With sleep in the background and wait, the script reacts to Ctrl-C at once.
     sleep 2 & wait $!
   done
