@@ -162,18 +162,24 @@ public sealed class MachinePresence(
             return false;
         }
 
-        if (await registry.RegisterMachineAsync(machine with { HasUnreportedUnits = MayHaveUnits() }, ttl, cancel) is { } made)
+        // Only the object itself proves another machine. Both writes also fail if it expires between them, or if etcd applies an earlier
+        // heartbeat late, as after an outage.
+        do
         {
-            _index = made;
-            return true;
-        }
+            if (await registry.RegisterMachineAsync(machine with { HasUnreportedUnits = MayHaveUnits() }, ttl, cancel) is { } made)
+            {
+                _index = made;
+                return true;
+            }
 
-        // Take over an object of this machine with an unexpected index. A killed fleetd left it, or the answer to the last write was lost.
-        if (await registry.RetakeMachineAsync(machine, ttl, cancel) is { } retaken)
-        {
-            _index = retaken;
-            return false;
+            // Take over an own object with an unexpected index. A killed fleetd left it, or the answer to the last write was lost.
+            if (await registry.RetakeMachineAsync(machine, ttl, cancel) is { } retaken)
+            {
+                _index = retaken;
+                return false;
+            }
         }
+        while (!await registry.IsMachineIdTakenAsync(machine, cancel));
 
         _index = 0;
         return null;

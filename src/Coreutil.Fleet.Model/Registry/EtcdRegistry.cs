@@ -185,18 +185,16 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
 
     public async Task<ulong?> RetakeMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel)
     {
-        try
-        {
-            var current = (await keys.GetAsync(paths.MachineObject(machine.Id), new(IsQuorum: true), cancel)).Node;
-            return RegistryJson.ReadMachine(machine.Id, current.Value ?? "") is { Instance: { Length: > 0 } instance } && instance == machine.Instance
-                ? await TrySetMachineAsync(machine, new(Ttl: ttl, PrevIndex: current.ModifiedIndex), cancel)
-                : null;
-        }
-        catch (EtcdException expired) when (expired.Error.Code == EtcdErrorCode.KeyNotFound)
+        if (await keys.FindAsync(paths.MachineObject(machine.Id), cancel) is not { } current || !IsWrittenBy(machine, current))
         {
             return null;
         }
+
+        return await TrySetMachineAsync(machine, new(Ttl: ttl, PrevIndex: current.ModifiedIndex), cancel);
     }
+
+    public async Task<bool> IsMachineIdTakenAsync(MachineState machine, CancellationToken cancel) =>
+        await keys.FindAsync(paths.MachineObject(machine.Id), cancel) is { } current && !IsWrittenBy(machine, current);
 
     public Task<ulong?> RefreshMachineAsync(MachineState machine, TimeSpan ttl, ulong index, CancellationToken cancel) =>
         TrySetMachineAsync(machine, new(Ttl: ttl, PrevIndex: index), cancel);
@@ -329,6 +327,9 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
             // Another job has or had the same text.
         }
     }
+
+    private static bool IsWrittenBy(MachineState machine, KeyNode stored) =>
+        RegistryJson.ReadMachine(machine.Id, stored.Value ?? "") is { Instance: [_, ..] instance } && instance == machine.Instance;
 
     private async Task<ulong?> TrySetMachineAsync(MachineState machine, SetOptions options, CancellationToken cancel)
     {

@@ -173,11 +173,14 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Returns the recent stops that had to kill their unit: the last one of each unit on each machine.</summary>
     Task<ForcedStop[]> ListForcedStopsAsync(CancellationToken cancel);
 
-    /// <summary>Registers a machine and returns the index of the write. Returns null if a live machine already has this ID.</summary>
+    /// <summary>Registers a machine and returns the index of the write. Returns null if this ID already has an object.</summary>
     Task<ulong?> RegisterMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel);
 
-    /// <summary>Takes over an object that this machine wrote earlier, identified by its instance. Returns null if the object is from another machine.</summary>
+    /// <summary>Takes over an object that this machine wrote earlier. Returns null if there is none, or if it changes meanwhile.</summary>
     Task<ulong?> RetakeMachineAsync(MachineState machine, TimeSpan ttl, CancellationToken cancel);
+
+    /// <summary>Returns true if the object of this ID is from another machine, which its instance shows.</summary>
+    Task<bool> IsMachineIdTakenAsync(MachineState machine, CancellationToken cancel);
 
     /// <summary>Renews the machine's object. Returns null if the object is not the one that this machine wrote last.</summary>
     /// <param name="machine">The new value.</param>

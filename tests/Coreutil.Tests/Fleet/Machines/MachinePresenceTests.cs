@@ -80,8 +80,9 @@ public sealed class MachinePresenceTests : IAsyncDisposable
         await Eventually.IsTrueAsync(() => _registrations == 1, "not registered");
         for (int outage = 1; outage <= 2; outage++)
         {
+            // The clock moves while the watch returns, so the time of the next regular heartbeat varies.
             await _machine.LoseStoreAsync();
-            await _machine.Time.PassAsync(FakeMachine.Ttl / 2);
+            _presence.OnChanged();
             foreach (int pause in (int[])[1, 2, 4])
             {
                 await _machine.Time.PassAsync(pause * _second);
@@ -190,6 +191,46 @@ public sealed class MachinePresenceTests : IAsyncDisposable
 
         await Eventually.IsTrueAsync(() => _registrations == 2, "not registered again");
         Assert.Equal(0, _machine.Log.Count("is registered already"));
+    }
+
+    // After an outage, etcd applies the heartbeats that had timed out, and expires their object, between any two further requests.
+    [Theory]
+    [InlineData("heartbeat", "nothing", "expiry")]
+    [InlineData("expiry", "heartbeat", "expiry")]
+    [InlineData("heartbeat", "nothing", "nothing", "heartbeat")]
+    [InlineData("heartbeat", "nothing", "nothing", "expiry")]
+    [InlineData("heartbeat", "nothing", "expiry", "heartbeat", "heartbeat", "nothing", "expiry")]
+    public async Task A_machine_does_not_take_its_own_late_heartbeats_for_another_machine(params string[] beforeEachRequest)
+    {
+        Start();
+        await _machine.Time.UntilAwaitedAsync(FakeMachine.Ttl / 2);
+        string key = _machine.Layout.MachineObject(FakeMachine.Id);
+        var events = new Queue<string>(beforeEachRequest);
+        _machine.Keys.Read = Interfere;
+        _machine.Keys.Writing = InterfereAsync;
+
+        _machine.Time.Advance(FakeMachine.Ttl / 2);
+
+        await Eventually.IsTrueAsync(() => _machine.Watch.SinceBeat == TimeSpan.Zero || _machine.Watch.IsReplaced, "no heartbeat");
+        Assert.Equal((false, 0), (_machine.Watch.IsReplaced, events.Count));
+        Assert.NotNull(Object);
+
+        void Interfere(string requested)
+        {
+            string? next = requested == key && events.TryDequeue(out string? first) ? first : null;
+            if (next == "expiry")
+            {
+                _machine.Keys.Expire(key);
+            }
+            else if (next == "heartbeat")
+            {
+                _machine.Keys.Writing = null;
+                _ = _machine.Keys.SetAsync(key, RegistryJson.WriteMachine(Machine("one")), new(), CancellationToken.None);
+                _machine.Keys.Writing = InterfereAsync;
+            }
+        }
+
+        async Task InterfereAsync(string written, CancellationToken cancel) => Interfere(written);
     }
 
     [Fact]
