@@ -39,9 +39,12 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
     /// <summary>The link to a disk that is not mounted counts as missing.</summary>
     public static bool Exists(string? path) => Path.Exists(path) && Path.Exists(File.ResolveLinkTarget(path, true)?.FullName ?? path);
 
-    /// <summary>False for a missing path, and for the top of an empty disk.</summary>
+    /// <summary>
+    /// False for a missing path, for the top of an empty disk, and for a tree of empty directories. A unit manager creates such a tree
+    /// before each start, for <c>StateDirectory=db db/wal</c>.
+    /// </summary>
     public static bool HasFiles(string path) => Directory.Exists(path)
-        ? Directory.EnumerateFileSystemEntries(path).Any(entry => Path.GetFileName(entry) != "lost+found")
+        ? new DirectoryInfo(path).EnumerateFileSystemInfos().Any(entry => entry.Name != "lost+found" && IsOrHasFile(entry))
         : File.Exists(path);
 
     /// <summary>Returns why the disk of the first path cannot take further bytes, or null.</summary>
@@ -227,6 +230,19 @@ internal sealed class FileTools(TimeProvider time, CancellationToken cancel)
 
     public Task<string> RunAsync(string program, params string[] arguments) =>
         new Tool(program, _treeDeadline, time).RunAsync(arguments, cancel);
+
+    /// <summary>A link counts as a file, and so does a directory that cannot be listed.</summary>
+    private static bool IsOrHasFile(FileSystemInfo entry)
+    {
+        try
+        {
+            return entry is not DirectoryInfo { LinkTarget: null } directory || directory.EnumerateFileSystemInfos().Any(IsOrHasFile);
+        }
+        catch (Exception unlisted) when (Disk.IsFailure(unlisted))
+        {
+            return true;
+        }
+    }
 
     private Task<string> StatAsync(params string[] arguments) => new Tool("stat", _statDeadline, time).RunAsync(arguments, cancel);
 
