@@ -45,14 +45,22 @@ public static class Ties
     public static string? WhyLeave(Job job, MachineState machine, ClusterState state, Board board)
     {
         var service = job.Requirements.Triggered is not null && board.PartnersOf(job) is [var first, ..] ? first : null;
-        if (service is null || board.MachineOf(service) is not null || FindOwnObstacle(service, job, machine, board) is null)
+        if (service is null || board.MachineOf(service) is not null)
         {
             return null;
         }
 
-        bool hasOther = state.Machines.Values.Any(other => state.HasAgent(other.Id) && !state.Drains.ContainsKey(other.Id)
-            && (board.On(other.Id).FindObstacle(job) ?? FindOwnObstacle(service, job, other, board)) is null);
+        var data = new DataPull(service, state, board);
+        if (TakesService(machine))
+        {
+            return null;
+        }
+
+        bool hasOther = state.Machines.Values
+            .Any(other => state.TakesUnits(other.Id) && board.On(other.Id).FindObstacle(job) is null && TakesService(other));
         return hasOther ? $"it stays with {service.Name}, which needs another machine" : null;
+
+        bool TakesService(MachineState one) => (FindOwnObstacle(service, job, one, board) ?? data.FindObstacle(one.Id)) is null;
     }
 
     /// <summary>Returns the service that a trigger must not start without, if that service is a job or is not on the machine.</summary>

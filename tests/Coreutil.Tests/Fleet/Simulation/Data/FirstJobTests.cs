@@ -28,6 +28,23 @@ public sealed class FirstJobTests : IDisposable
         Assert.All(_fleet.Runs, run => Assert.Equal(machine, run.Machine));
     }
 
+    [Theory]
+    [InlineData("m1")]
+    [InlineData("m2")]
+    [InlineData("m3")]
+    public void A_timer_and_its_service_end_up_beside_the_database_that_comes_with_them(string machine)
+    {
+        string[] files =
+        [
+            _fleet.Write("db.service", Service($"Sticky=strict\nMachineID={machine}")), _fleet.Write("dump.service", Dump()),
+            _fleet.Write("dump.timer", "[Timer]\nOnCalendar=2040-01-01\n"),
+        ];
+
+        _fleet.Type($"deploy {string.Join(' ', files)}");
+
+        Assert.Equal((machine, machine), (_fleet.PlaceOf("dump"), _fleet.PlaceOf("dump.timer")));
+    }
+
     [Fact]
     public void A_job_runs_beside_the_service_that_gains_its_directory()
     {
