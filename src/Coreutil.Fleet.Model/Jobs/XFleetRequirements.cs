@@ -92,6 +92,9 @@ public sealed record XFleetRequirements
     /// <summary>The unit whose data and clients this extra instance shares, or null.</summary>
     public string? StandsFor { get; init; }
 
+    /// <summary>The application for which this unit of <c>fleetctl run</c> works, or null.</summary>
+    public string? RunsFor { get; init; }
+
     /// <summary>The value of <c>Surge=</c>, or null.</summary>
     public bool? Surge { get; init; }
 
@@ -156,6 +159,7 @@ public sealed record XFleetRequirements
             Triggered = Dependents.ReadTriggered(unitName, file),
             ExtraOf = SurgeMark.Read(unitName, file),
             StandsFor = SurgeMark.ReadOriginal(unitName, file),
+            RunsFor = RunMark.Read(file),
             Surge = section.One(XFleetTable.Surge),
             AllowsSurge = section.One(XFleetTable.Surge) == true && !section.One(XFleetTable.Global) && !isOneshot && !application.IsJob,
             DeployTimeout = section.One(XFleetTable.DeployTimeoutSec),

@@ -53,6 +53,14 @@ public sealed partial class EtcdRegistry
     public Task MarkDeployedAsync(IEnumerable<string> units, CancellationToken cancel) =>
         Waiting.EachAsync(units, Writers, name => keys.SetAsync(paths.Deployed(name), "true", new(), cancel));
 
+    public Task InheritAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel) =>
+        snapshot.Jobs.GetValueOrDefault(Instance.ServiceOf(name)) switch
+        {
+            { App: { } app } => SetAppAsync([name], app, cancel),
+            { IsDeployed: true } => MarkDeployedAsync([name], cancel),
+            _ => Task.CompletedTask,
+        };
+
     public async Task<ulong> NoteMarkedUnitsAsync(int deployment, CancellationToken cancel)
     {
         var written = await keys.SetAsync(paths.MarkedUnits(deployment), "true", new(), cancel);

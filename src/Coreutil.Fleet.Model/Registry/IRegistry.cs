@@ -88,6 +88,9 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Sets <see cref="Job.IsDeployed"/>, until the units are destroyed.</summary>
     Task MarkDeployedAsync(IEnumerable<string> units, CancellationToken cancel);
 
+    /// <summary>Gives a new instance the application and the mark of its template, so that it keeps them without the template.</summary>
+    Task InheritAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel);
+
     /// <summary>Sets <see cref="Deployment.HasMarkedUnits"/>, and returns the index.</summary>
     Task<ulong> NoteMarkedUnitsAsync(int deployment, CancellationToken cancel);
 

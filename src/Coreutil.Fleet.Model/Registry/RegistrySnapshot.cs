@@ -6,7 +6,6 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
-using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -161,12 +160,8 @@ public sealed record RegistrySnapshot
 
     public Preview? FindPreview(string? app) => Previews.Values.FirstOrDefault(preview => preview.App == app && !preview.IsRemoved);
 
-    /// <summary>A unit of <c>fleetctl run</c> has no application, and counts as the unit that it is named after.</summary>
-    public Preview? FindPreviewOf(Job job)
-    {
-        string? model = Previews.IsEmpty || job.App is not null ? null : RunName.FindPrefix(job.Name);
-        return FindPreview(model is null ? job.App : Jobs.Values.FirstOrDefault(other => UnitName.Prefix(other.Name) == model)?.App);
-    }
+    /// <summary>Returns the preview to which a unit belongs, or for which it runs.</summary>
+    public Preview? FindPreviewOf(Job job) => FindPreview(job.App ?? job.Requirements.RunsFor);
 
     public bool IsOfPreview(Job job) => !Previews.IsEmpty && FindPreviewOf(job) is not null;
 

@@ -31,6 +31,11 @@ public sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsStop
             await registry.ClearStoppedAsync(need, cancel);
         }
 
+        if (job is null && Unit is not null)
+        {
+            await registry.InheritAsync(name, before, cancel);
+        }
+
         await (Unit is null ? registry.SetTargetStateAsync(name, Target, cancel) : registry.CreateJobAsync(name, Unit, Target, cancel));
         if (!isStop && job is { StopId: not null } && job.TargetState != Target)
         {

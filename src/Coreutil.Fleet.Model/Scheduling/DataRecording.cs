@@ -114,8 +114,9 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
     private void RecordUse(Job job, string machineId, DataPlace place)
     {
         var role = DataView.RoleOf(job, place);
+        string? owner = State.FindPreviewOf(job)?.App ?? job.App;
         var use = new DataUse(
-            machineId, job.Name, DataStanding.Current, role, now, IsPlaced: true, job.Requirements.IsStrict, job.App, FindPeers(job));
+            machineId, job.Name, DataStanding.Current, role, now, IsPlaced: true, job.Requirements.IsStrict, owner, FindPeers(job));
         bool keepsName = place.Kind == DataKind.Volume && job.App is { } app && !place.Name.StartsWith($"{app}-", StringComparison.Ordinal);
         var view = new DataView(job, place, State);
         var uses = UsesOf(place);
@@ -157,7 +158,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
 
         // A preview only borrows the data of another application, which must find its own record when it returns.
         bool isPreview = State.IsOfPreview(job);
-        var replaced = uses.Where(other => IsPredecessor(other, use) && (!isPreview || other.App == job.App));
+        var replaced = uses.Where(other => IsPredecessor(other, use) && (!isPreview || other.App == owner));
         var others = uses.Where(other => other != earlier && !replaced.Contains(other));
         Set(place, [.. others.Select(other => IsLeft(other) ? other with { Standing = DataStanding.Older } : other), use]);
 

@@ -72,8 +72,19 @@ internal static class RunCommand
                 unit = unit with { File = OtherCommand.Apply(unit.Name, unit.File, line) };
             }
 
+            if ((own?.Name ?? await FindAppAsync(api, unit.Name, cancel)) is { } owner)
+            {
+                unit = unit with { File = RunMark.Add(unit.File, owner) };
+            }
+
             return await RunAsync(api, context, shipment, unit, cancel);
         }
+    }
+
+    private static async Task<string?> FindAppAsync(IFleetApi api, string unit, CancellationToken cancel)
+    {
+        var apps = await api.Operations.ListAppsAsync(cancel);
+        return Array.Find(apps, app => app.Units.Contains(unit) || app.Units.Contains(Instance.ServiceOf(unit)))?.Name;
     }
 
     private static async Task<int> RunAsync(

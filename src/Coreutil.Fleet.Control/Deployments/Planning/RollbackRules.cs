@@ -58,6 +58,13 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
     /// <summary>Returns why the rollback must not begin, or null.</summary>
     public string? WhyRefused(DeployScope scope, StepOverrides overrides)
     {
+        // A preview that has become permanent still has its units, and a stopped one has its record.
+        string? app = undone.Plan.App;
+        if (undone.Plan.IsOfPreview && snapshot.FindPreview(app) is null && snapshot.Jobs.Values.All(job => job.App != app))
+        {
+            return $"the preview {app} has ended, and its units would return without a deadline: deploy it again with --expire";
+        }
+
         var changed = FindCovered(scope.Files).Where(next => !overrides.Kept.Contains(next.Name))
             .Where(next => snapshot.Jobs.GetValueOrDefault(next.Name)?.Version != next.Version).ToList();
         if (WhyOutside(changed.Select(job => job.Name).Concat(overrides.Removed)) is { } outside)
