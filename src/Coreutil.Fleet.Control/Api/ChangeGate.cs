@@ -16,7 +16,11 @@ public readonly record struct Requester(string? Name = null, string? TicketId = 
 
 /// <summary>A command, as it is on one snapshot.</summary>
 /// <param name="CarryOutAsync">Refuses the command, or makes its writes.</param>
-internal sealed record Change<T>(Intent Intent, Func<CancellationToken, Task<T>> CarryOutAsync);
+internal sealed record Change<T>(Intent Intent, Func<CancellationToken, Task<T>> CarryOutAsync)
+{
+    /// <summary>Refuses what <see cref="CarryOutAsync"/> would refuse, and writes nothing. It runs before a preview gives way.</summary>
+    public Func<CancellationToken, Task> CheckAsync { get; init; } = _ => Task.CompletedTask;
+}
 
 /// <summary>
 /// Answers one changing command: it proceeds, it waits for a <see cref="Blocker"/>, or it is refused with a code.
@@ -41,6 +45,9 @@ internal sealed class ChangeGate(
     // The ticket to remove at the end, as it was last written.
     private Ticket? _own;
     private long _writtenAt;
+
+    // The place of the command's announcement, if it has one.
+    private ulong? _announcedPlace;
 
     // What the command has wanted on the last snapshot.
     private Intent? _intent;
@@ -76,9 +83,10 @@ internal sealed class ChangeGate(
         {
             var snapshot = await read(cancel);
             _own ??= snapshot.Tickets.GetValueOrDefault(_id) is { } queued ? queued with { Attempt = null } : null;
+            _announcedPlace = snapshot.Tickets.GetValueOrDefault(TicketNames.Announcement(_id))?.Place;
             await new CommandQueue(registry, read, time, requester).ThrowIfCancelledAsync(snapshot, cancel);
             var (change, blocker) = await HoldAsync(_ => JudgeAsync(snapshot), cancel);
-            if (change.Intent.Needs.IsEmpty || await TryEnterAsync(change.Intent, blocker, snapshot, cancel))
+            if (change.Intent.Needs.IsEmpty || await TryEnterAsync(change, blocker, snapshot, cancel))
             {
                 return change;
             }
@@ -94,13 +102,17 @@ internal sealed class ChangeGate(
         }
     }
 
-    private async Task<bool> TryEnterAsync(Intent intent, Blocker? blocker, RegistrySnapshot snapshot, CancellationToken cancel)
+    private async Task<bool> TryEnterAsync<T>(Change<T> change, Blocker? blocker, RegistrySnapshot snapshot, CancellationToken cancel)
     {
+        var intent = change.Intent;
         if (blocker is not null && blocker.Ticket?.Attempt is null)
         {
-            if (intent.HaltsGuests)
+            string? app = intent.Deployment?.App;
+            if (intent.HaltsGuests && GuestDeployments.Find(blocker, app, snapshot) is { } guest)
             {
-                blocker = await GuestDeployments.ClearAsync(blocker, intent.Deployment?.App, snapshot, registry, cancel);
+                await change.CheckAsync(cancel);
+                await GuestDeployments.HaltAsync(guest, $"it has given way to {app ?? "a permanent unit"}", registry, cancel);
+                blocker = blocker with { Reason = $"That preview has the {blocker.Resource}, so its deployment is halted.", Abort = null };
             }
 
             throw FleetApiException.Busy(blocker);
@@ -137,7 +149,7 @@ internal sealed class ChangeGate(
 
     private async Task WriteAsync(Intent intent, string? attempt, CancellationToken cancel)
     {
-        _own = new(intent.Title, intent.Needs, requester.Name, attempt, _own?.Place ?? 0)
+        _own = new(intent.Title, intent.Needs, requester.Name, attempt, _own?.Place ?? _announcedPlace ?? 0)
         {
             Target = intent.Target,
             IsOfPreview = intent.IsOfPreview,
@@ -212,6 +224,7 @@ internal sealed class ChangeGate(
         using var limit = new CancellationTokenSource(_renewal, time);
         try
         {
+            await (_announcedPlace is null ? Task.CompletedTask : registry.RemoveTicketAsync(TicketNames.Announcement(_id), limit.Token));
             await registry.RemoveTicketAsync(_id, limit.Token);
         }
         catch (Exception failure) when (failure is OperationCanceledException || ExpectedFailure.Is(failure))

@@ -1,4 +1,3 @@
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -7,7 +6,7 @@ using static Coreutil.Fleet.Api.FleetApiException;
 namespace Coreutil.Fleet.Api;
 
 /// <summary>
-/// Cancels the commands that wait at the <see cref="ChangeGate"/>, and those that have not reached it because they still build.
+/// Cancels the commands that wait at the <see cref="ChangeGate"/>, and those that have announced themselves and not passed it yet.
 /// <para>
 /// A waiting command rewrites its ticket with each request, so its cancellation is a second ticket beside it, without claims. A command
 /// passes the gate only on a snapshot that has its own attempt. If it writes that attempt after the cancellation, it sees both, and
@@ -20,8 +19,11 @@ public sealed class CommandQueue(
 {
     private const int LongestCommand = 100;
 
-    /// <summary>Nothing renews the ticket of a build, so that it also outlasts the sleep of a laptop.</summary>
-    private static readonly TimeSpan _longestBuild = TimeSpan.FromDays(1);
+    /// <summary>Nothing renews an announcement, so that it also outlasts the sleep of a laptop.</summary>
+    private static readonly TimeSpan _announcementTtl = TimeSpan.FromDays(1);
+
+    /// <summary>A deployment waits this long for an earlier one to reach the queue, so that those of one moment all run.</summary>
+    private static readonly TimeSpan _courtesy = TimeSpan.FromSeconds(2);
 
     /// <summary>A waiting client asks several times in this time, and an attempt has ended or expired.</summary>
     private static readonly TimeSpan _longestSilence = TimeSpan.FromMinutes(2);
@@ -33,8 +35,9 @@ public sealed class CommandQueue(
     public Task AnnounceAsync(CommandTarget target, CancellationToken cancel)
     {
         ThrowIfRefused(WhyMalformed(target), ErrorCode.Invalid);
-        var ticket = new Ticket(TitleOfDeployment(target.App), Reservation.None, requester.Name) { Target = target, IsPreparing = true };
-        return RegistryCall.RunAsync(registry.SetTicketAsync(OwnId, ticket, _longestBuild, isRenewal: false, cancel));
+        var ticket = new Ticket(TitleOfDeployment(target.App), Reservation.None, requester.Name) { Target = target };
+        string name = TicketNames.Announcement(OwnId);
+        return RegistryCall.RunAsync(registry.SetTicketAsync(name, ticket, _announcementTtl, isRenewal: false, cancel));
     }
 
     public Task WithdrawAsync(CancellationToken cancel) => RegistryCall.RunAsync(() => RemoveAsync(OwnId, cancel));
@@ -47,23 +50,38 @@ public sealed class CommandQueue(
         string reason = $"a later {command}{Sender} has cancelled this command, so it has not begun";
         return CancelEarlierAsync(IsMeant, reason, cancel);
 
-        bool IsMeant(Ticket earlier) => (target.App is not null && earlier.Target!.App == target.App) || ShareUnit(earlier.Target!, target);
+        bool IsMeant(EarlierCommand earlier) =>
+            earlier.Targets.Any(other => (target.App is not null && other.App == target.App) || other.SharesUnit(target));
     }
 
     internal static string TitleOfDeployment(string? app) => $"a deployment of {(string.IsNullOrEmpty(app) ? "files" : app)}";
 
-    /// <summary>Keeps the builds that began before this deployment from replacing it. The caller has passed the gate.</summary>
+    /// <summary>Gives the deployments that this one would overtake a moment to reach the queue.</summary>
+    internal async Task AwaitEarlierAsync(CancellationToken cancel)
+    {
+        long begun = time.GetTimestamp();
+        while (requester.TicketId is { } id && time.GetElapsedTime(begun) < _courtesy && WouldOvertake((await read(cancel)).Tickets, id))
+        {
+            await Task.Delay(_pause, time, cancel);
+        }
+
+        bool WouldOvertake(IReadOnlyDictionary<string, Ticket> tickets, string id) =>
+            !tickets.ContainsKey(id) && tickets.GetValueOrDefault(TicketNames.Announcement(id))?.Target is { } target
+            && FindEarlier(tickets).Any(earlier => earlier.Queued is null && earlier.CouldUndo(target));
+    }
+
+    /// <summary>Keeps the commands that began before this deployment from undoing it. The caller has passed the gate.</summary>
     internal Task OvertakeAsync(CommandTarget target, CancellationToken cancel)
     {
         string reason = $"a deployment{Sender} that began later has overtaken this one, which has therefore changed no unit. "
-            + "Deploy again only if these files are the newer ones";
-        return CancelEarlierAsync(earlier => earlier.IsPreparing && ShareUnit(earlier.Target!, target), reason, cancel);
+            + "Repeat it only if it should replace that deployment";
+        return CancelEarlierAsync(earlier => earlier.CouldUndo(target), reason, cancel);
     }
 
     /// <exception cref="FleetApiException">A later command has cancelled this one.</exception>
     internal async Task ThrowIfCancelledAsync(RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        if (requester.TicketId is { } id && snapshot.Tickets.GetValueOrDefault(CancellationOf(id)) is { Title: var reason })
+        if (requester.TicketId is { } id && snapshot.Tickets.GetValueOrDefault(TicketNames.Cancellation(id)) is { Title: var reason })
         {
             await RegistryCall.RunAsync(() => RemoveAsync(id, cancel));
             ThrowIfRefused(reason, ErrorCode.Cancelled);
@@ -72,39 +90,40 @@ public sealed class CommandQueue(
 
     private string Sender => requester.Name is { } name ? $" from {name}" : "";
 
-    /// <summary>No ID of a client has a dot.</summary>
-    private static string CancellationOf(string id) => $"{id}.cancelled";
-
     private static string? WhyMalformed(CommandTarget target) => target.Units.Contains(null) ? "units has null in it" : null;
 
-    private static bool ShareUnit(CommandTarget one, CommandTarget other) =>
-        one.Units.Select(Instance.ServiceOf).Intersect(other.Units.Select(Instance.ServiceOf)).Any();
+    private Task RemoveAsync(string id, CancellationToken cancel) =>
+        RemoveAllAsync([id, TicketNames.Announcement(id), TicketNames.Cancellation(id)], cancel);
 
-    private async Task RemoveAsync(string id, CancellationToken cancel)
+    private Task RemoveAllAsync(string[] names, CancellationToken cancel) =>
+        Task.WhenAll(names.Select(name => registry.RemoveTicketAsync(name, cancel)));
+
+    private IEnumerable<EarlierCommand> FindEarlier(IReadOnlyDictionary<string, Ticket> tickets)
     {
-        await registry.RemoveTicketAsync(id, cancel);
-        await registry.RemoveTicketAsync(CancellationOf(id), cancel);
+        ulong place = TicketNames.FindPlace(tickets, requester.TicketId ?? "") ?? ulong.MaxValue;
+        return
+            from id in tickets.Keys.Select(TicketNames.CommandOf).Distinct()
+            where TicketNames.FindPlace(tickets, id) < place
+            select new EarlierCommand(id, tickets.GetValueOrDefault(TicketNames.Announcement(id)), tickets.GetValueOrDefault(id));
     }
 
-    private async Task<QueuedCommand[]> CancelEarlierAsync(Func<Ticket, bool> isMeant, string reason, CancellationToken cancel)
+    private async Task<QueuedCommand[]> CancelEarlierAsync(Func<EarlierCommand, bool> isMeant, string reason, CancellationToken cancel)
     {
-        var tickets = (await read(cancel)).Tickets;
-        ulong place = tickets.GetValueOrDefault(requester.TicketId ?? "")?.Place ?? ulong.MaxValue;
-        var earlier = tickets.Where(one => one.Value.Target is not null && one.Value.Place < place && isMeant(one.Value)).ToList();
-        foreach (var (id, ticket) in earlier)
+        EarlierCommand[] earlier = [.. FindEarlier((await read(cancel)).Tickets).Where(isMeant)];
+        var cancellation = new Ticket(reason, Reservation.None);
+        foreach (var (id, announced, _) in earlier)
         {
-            var ttl = ticket.IsPreparing ? _longestBuild : _longestSilence;
-            var cancellation = new Ticket(reason, Reservation.None);
-            await RegistryCall.RunAsync(registry.SetTicketAsync(CancellationOf(id), cancellation, ttl, isRenewal: false, cancel));
+            var ttl = announced is null ? _longestSilence : _announcementTtl;
+            await RegistryCall.RunAsync(registry.SetTicketAsync(TicketNames.Cancellation(id), cancellation, ttl, isRenewal: false, cancel));
         }
 
-        foreach (var (id, _) in earlier)
+        foreach (var (id, _, _) in earlier)
         {
             await AwaitAttemptAsync(id, cancel);
-            await RegistryCall.RunAsync(() => registry.RemoveTicketAsync(id, cancel));
+            await RegistryCall.RunAsync(() => RemoveAllAsync([id, TicketNames.Announcement(id)], cancel));
         }
 
-        return [.. earlier.Select(one => one.Value).Where(ticket => ticket.Attempt is null).Select(QueuedCommand.Of)];
+        return [.. earlier.Where(one => one.Queued?.Attempt is null).Select(one => QueuedCommand.Of(one.Queued ?? one.Announced!))];
     }
 
     private async Task AwaitAttemptAsync(string id, CancellationToken cancel)
@@ -115,5 +134,13 @@ public sealed class CommandQueue(
             ThrowIfRefused(time.GetElapsedTime(begun) < _longestSilence ? null : $"{title} is still writing: run the command again");
             await Task.Delay(_pause, time, cancel);
         }
+    }
+
+    /// <summary>The tickets of another command, which has at least one of them.</summary>
+    private sealed record EarlierCommand(string Id, Ticket? Announced, Ticket? Queued)
+    {
+        public IEnumerable<CommandTarget> Targets => new[] { Announced?.Target, Queued?.Target }.OfType<CommandTarget>();
+
+        public bool CouldUndo(CommandTarget later) => Announced?.Target?.CouldUndo(later) == true;
     }
 }

@@ -8,23 +8,12 @@ namespace Coreutil.Fleet.Api;
 /// </summary>
 internal static class GuestDeployments
 {
-    /// <summary>Halts the blocker if it is the deployment of another application that is a preview. Returns it with that reason.</summary>
+    /// <summary>Returns the blocker's deployment if that is of another application, which is a preview.</summary>
     /// <param name="app">The application of the command, or null.</param>
-    public static async Task<Blocker> ClearAsync(
-        Blocker blocker, string? app, RegistrySnapshot snapshot, IRegistry registry, CancellationToken cancel)
+    public static Deployment? Find(Blocker blocker, string? app, RegistrySnapshot snapshot)
     {
-        if (snapshot.Deployments.GetValueOrDefault(blocker.Deployment ?? 0) is not { } deployment)
-        {
-            return blocker;
-        }
-
-        if (deployment.Plan.App == app || snapshot.FindPreview(deployment.Plan.App) is null)
-        {
-            return blocker;
-        }
-
-        await HaltAsync(deployment, $"it has given way to {app ?? "a permanent unit"}", registry, cancel);
-        return blocker with { Reason = $"That preview has the {blocker.Resource}, so its deployment is halted.", Abort = null };
+        var deployment = snapshot.Deployments.GetValueOrDefault(blocker.Deployment ?? 0);
+        return deployment?.Plan.App != app && snapshot.FindPreview(deployment?.Plan.App) is not null ? deployment : null;
     }
 
     /// <summary>If the deployment has advanced meanwhile, the command's next request tries again.</summary>

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Releases;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Api;
@@ -63,6 +64,27 @@ public static class PreviewStops
             return !isShared && !isOfOthers && preview.Aside?.ContainsKey(place.Key) != true;
         }
     }
+
+    /// <summary>Returns why the preview's data cannot be set aside, or null.</summary>
+    internal static string? WhyNotAside(Evicted one, RegistrySnapshot snapshot)
+    {
+        var old = snapshot.Machines.Values.FirstOrDefault(machine => PreviousRelease.KeepsNoDataAside(machine.CoreutilVersion));
+        if (old is null || one is not { Preview.IsActive: true, Taken: [var place, ..] })
+        {
+            return null;
+        }
+
+        return $"the preview {one.Preview.App} has {place}, which Machine({old.Id}) is too old to set aside: "
+            + $"finish the upgrade, or run {Hint.ForApp(one.Preview.App, "destroy")}";
+    }
+
+    /// <summary>Returns the previews that have been stopped for the application, and are still in its way.</summary>
+    /// <param name="app">Null for a drain.</param>
+    internal static IEnumerable<Preview> FindLeaving(string? app, RegistrySnapshot snapshot, DateTimeOffset now) =>
+        from preview in snapshot.Previews.Values
+        where preview is { IsActive: true, Stop: not null } && preview.Stop.For == app
+        where IsStopping(preview, snapshot, now) || FindRecordsToRename(preview, snapshot).Any()
+        select preview;
 
     /// <summary>True while a unit of the preview may still hold a port, its memory, or a directory that its stop deletes.</summary>
     internal static bool IsStopping(Preview preview, RegistrySnapshot snapshot, DateTimeOffset now) =>

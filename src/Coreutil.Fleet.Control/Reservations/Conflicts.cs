@@ -60,7 +60,7 @@ internal static class Conflicts
             return FindDeployment(needs, harmed) ?? FindTicket(intent.Needs, others.Where(ticket => ticket.Attempt is not null));
         }
 
-        ulong place = state.Tickets.GetValueOrDefault(ticketId)?.Place ?? ulong.MaxValue;
+        ulong place = TicketNames.FindPlace(state.Tickets, ticketId) ?? ulong.MaxValue;
         var earlier = others.Where(ticket => ticket.Attempt is not null || ComesFirst(ticket));
         var blocker = FindOperation(intent.Needs, state) ?? FindRivalForMemory(intent, others, state) ?? FindTicket(intent.Needs, earlier);
         if (blocker?.Ticket is { } queued && FindOperation(queued.Reservation, state) is { } cause)
@@ -80,8 +80,9 @@ internal static class Conflicts
     public static Blocker? FindEarlier(Deployment deployment, ClusterState state) =>
         FindDeployment(deployment.Plan.Reservation, state.Deployments.Where(other => other.Number < deployment.Number));
 
+    /// <summary>A preview comes last, because a command is judged before it halts one, and must see what the others bring.</summary>
     public static Blocker? FindDeployment(Reservation needs, IEnumerable<Deployment> deployments) => (
-        from one in deployments
+        from one in deployments.OrderBy(one => one.Plan.IsOfPreview)
         let resource = needs.FindConflict(one.Plan.Reservation)
         where resource is not null
         select BlockerOf(one, resource)).FirstOrDefault();

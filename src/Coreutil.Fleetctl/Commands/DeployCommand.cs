@@ -2,8 +2,10 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Data;
+using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Operations;
@@ -75,16 +77,30 @@ internal static class DeployCommand
             var run = new DeployRun(api, context) { Units = units };
             try
             {
-                int code = await run.RunAsync(await new DeployShipping(api, context, shipment).RunAsync(units, request, cancel), cancel);
-                await (code == ExitCode.Success && !request.IsDryRun ? TellBackupsAsync(api, context, units, cancel) : Task.CompletedTask);
+                if (request.IsDryRun)
+                {
+                    return await ShipAndDeployAsync();
+                }
+
+                int code = await new WaitingLine(api, context).KeepPlaceAsync(TargetOf(request, units), ShipAndDeployAsync, cancel);
+                await (code == ExitCode.Success ? TellBackupsAsync(api, context, units, cancel) : Task.CompletedTask);
                 return code;
             }
             finally
             {
                 session.Context.Out.Write(output.IsJson(parsed) ? run.FormatJson(request.IsDryRun) : "");
             }
+
+            async Task<int> ShipAndDeployAsync() =>
+                await run.RunAsync(await new DeployShipping(api, context, shipment).RunAsync(units, request, cancel), cancel);
         }
     }
+
+    private static CommandTarget TargetOf(DeployRequest request, List<LocalUnit> units) => new(request.App ?? "")
+    {
+        Units = [.. units.Select(unit => Instance.ServiceOf(unit.Name)).Distinct()],
+        IsPruning = request.IsPruning,
+    };
 
     private static Task TellBackupsAsync(IFleetApi api, AppletContext context, List<LocalUnit> units, CancellationToken cancel)
     {

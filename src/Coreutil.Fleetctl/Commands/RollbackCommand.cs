@@ -57,18 +57,29 @@ internal static class RollbackCommand
         var deployment = await FindAsync(api, word, request.App, cancel);
 
         // Whoever aborts one deployment by its number usually waits behind it.
-        if (!request.IsDryRun && !(onlyAborts && word is not null))
+        if (request.IsDryRun || (onlyAborts && word is not null))
         {
-            bool hasCancelled = await EarlierCommands.CancelAsync(api, context, new(deployment.Plan.App ?? ""), "rollback", cancel);
-
-            // One of them may have begun meanwhile.
-            deployment = await FindAsync(api, word, request.App, cancel);
-            if (hasCancelled && onlyAborts && deployment.Progress.IsOver)
-            {
-                return ExitCode.Success;
-            }
+            return await UndoAsync(api, context, deployment, word, request, onlyAborts, cancel);
         }
 
+        var target = new CommandTarget(deployment.Plan.App ?? "");
+        return await new WaitingLine(api, context).KeepPlaceAsync(target, CancelEarlierAndUndoAsync, cancel);
+
+        async Task<int> CancelEarlierAndUndoAsync()
+        {
+            bool hasCancelled = await EarlierCommands.CancelAsync(api, context, target, "rollback", cancel);
+
+            // One of them may have begun meanwhile.
+            var last = await FindAsync(api, word, request.App, cancel);
+            bool isDone = hasCancelled && onlyAborts && last.Progress.IsOver;
+            return isDone ? ExitCode.Success : await UndoAsync(api, context, last, word, request, onlyAborts, cancel);
+        }
+    }
+
+    private static async Task<int> UndoAsync(
+        IFleetApi api, AppletContext context, Deployment deployment, string? word, DeployRequest request, bool onlyAborts,
+        CancellationToken cancel)
+    {
         if (!deployment.Progress.IsOver)
         {
             if (request.IsSurge && deployment.Plan is { Surge: null, StandIns: null })
@@ -187,6 +198,7 @@ internal static class RollbackCommand
         }
 
         await api.Operations.AbortDeploymentAsync(deployment.Number, cancel);
+        await new WaitingLine(api, context).LeaveAsync();
         var phase = await new DeployRun(api, context).FollowAsync(deployment, request: null, cancel);
         return phase == OperationPhase.Restored ? ExitCode.Success : ExitCode.Failure;
     }

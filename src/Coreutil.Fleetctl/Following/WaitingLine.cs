@@ -20,6 +20,20 @@ internal sealed class WaitingLine(IFleetApi api, AppletContext context)
     private string? _told;
     private int _blindRetries;
 
+    /// <summary>Gives a command the place of this moment, however long its own work takes, so that it undoes no later one.</summary>
+    public async Task<T> KeepPlaceAsync<T>(CommandTarget target, Func<Task<T>> command, CancellationToken cancel)
+    {
+        try
+        {
+            await api.Queue.AnnounceAsync(target, cancel);
+            return await command();
+        }
+        finally
+        {
+            await LeaveAsync();
+        }
+    }
+
     public Task SendAsync(Func<Task> send, CancellationToken cancel) => SendAsync(
         async () =>
         {

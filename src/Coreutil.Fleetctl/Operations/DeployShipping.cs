@@ -1,9 +1,6 @@
 using Coreutil.Core.CommandLine;
-using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Remarks;
 using Coreutil.Fleetctl.Shipping;
@@ -16,13 +13,9 @@ namespace Coreutil.Fleetctl.Operations;
 /// </summary>
 internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipment shipment)
 {
-    /// <summary>Without a build, deployments that begin within this time have no order, and all of them run.</summary>
-    private static readonly TimeSpan _sameMoment = TimeSpan.FromSeconds(2);
-
     private readonly DeployRun _run = new(api, context);
-    private bool _isAnnounced;
 
-    /// <summary>Returns the request with its files. The cluster then knows when it has begun, so it cannot replace a later one.</summary>
+    /// <summary>Returns the request with its files.</summary>
     public async Task<DeployRequest> RunAsync(List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
     {
         await JudgeAsync(units, request.App, cancel);
@@ -32,21 +25,12 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
             await shipment.Pins.CheckAsync(unit.Build!, cancel);
         }
 
-        try
+        if (builds.Count > 0)
         {
-            if (builds.Count > 0)
-            {
-                await AnnounceAsync(units, request, cancel);
-                await AskBeforeBuildsAsync(units, request, cancel);
-            }
+            await AskBeforeBuildsAsync(units, request, cancel);
+        }
 
-            return await ShipAsync(units, request, cancel);
-        }
-        catch (Exception failure) when (_isAnnounced && failure is FleetApiException or OperationCanceledException)
-        {
-            await new WaitingLine(api, context).LeaveAsync();
-            throw;
-        }
+        return await ShipAsync(units, request, cancel);
     }
 
     private async Task<DeployRequest> ShipAsync(List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
@@ -64,22 +48,8 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
         }
 
         await _run.AskAheadAsync(request, cancel);
-        var uploading = shipment.UploadAsync(cancel);
-        await Waiting.AnyAsync(context.Time, _sameMoment, CancellationToken.None, uploading);
-        await Task.WhenAll(uploading, uploading.IsCompleted ? Task.CompletedTask : AnnounceAsync(units, request, cancel));
+        await shipment.UploadAsync(cancel);
         return request;
-    }
-
-    private async Task AnnounceAsync(List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
-    {
-        if (_isAnnounced || request.IsDryRun)
-        {
-            return;
-        }
-
-        _isAnnounced = true;
-        var target = new CommandTarget(request.App ?? "") { Units = [.. units.Select(unit => Instance.ServiceOf(unit.Name)).Distinct()] };
-        await api.Queue.AnnounceAsync(target, cancel);
     }
 
     /// <summary>A build gives either a new image or the present one. Only a refusal of both cases is certain.</summary>

@@ -23,12 +23,25 @@ internal sealed class DeployRequests(OperationContext context)
         var files = new GivenFiles(context);
         var given = await files.ReadAsync(request.Files, cancel);
         await files.ReplicateAsync(request.IsDryRun ? [] : given.Values, cancel);
+        await (request.IsDryRun ? Task.CompletedTask : context.Queue.AwaitEarlierAsync(cancel));
+        var judge = new DeploymentJudge(context, request, given);
         return await context.PassAsync(request.IsDryRun, Prepare, cancel);
 
         Change<Deployment> Prepare(RegistrySnapshot snapshot)
         {
             var planner = new DeploymentPlanner(request, given, SecretsOf(request, snapshot), snapshot);
-            return new(planner.Intent, limit => CarryOutAsync(request, given, planner, limit));
+            return new(planner.Intent, CarryOutAsync) { CheckAsync = limit => judge.JudgeAsync(planner, limit) };
+
+            async Task<Deployment> CarryOutAsync(CancellationToken limit)
+            {
+                if (!request.IsDryRun && snapshot.FindPreview(request.App) is { IsActive: false } ending)
+                {
+                    throw Busy(PreviewRecords.EndOf(ending));
+                }
+
+                var judgement = await judge.JudgeAsync(planner, limit);
+                return request.IsDryRun ? judgement.Deployment : await WriteAsync(judgement, request.App, snapshot, limit);
+            }
         }
     }
 
@@ -54,43 +67,16 @@ internal sealed class DeployRequests(OperationContext context)
         }
     }
 
-    private async Task<Deployment> CarryOutAsync(
-        DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner, CancellationToken cancel)
+    /// <summary>After an eviction the command waits, and its next request is judged anew.</summary>
+    private async Task<Deployment> WriteAsync(Judgement judgement, string? app, RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        var snapshot = planner.Snapshot;
-        if (!request.IsDryRun && snapshot.FindPreview(request.App) is { IsActive: false } ending)
+        if (app is not null)
         {
-            throw Busy(PreviewRecords.EndOf(ending));
+            await new Evictor(context).EvictAsync(judgement.Evicted, app, snapshot, cancel);
         }
 
-        var evictor = new Evictor(context);
-        var evicted = evictor.FindInWayOfDeployment(request, given, planner);
-        if (request.IsDryRun && evicted.Length > 0)
-        {
-            planner = new(request, given, secrets: [], PreviewEvictions.Without(snapshot, [.. evicted.Select(one => one.Preview)]));
-        }
-        else if (!request.IsDryRun && request.App is not null)
-        {
-            await evictor.EvictAsync(evicted, request.App, snapshot, cancel);
-        }
-
-        var verdict = request.Secret is null
-            ? await new UnitAdmission(context).JudgeAsync(planner.Scope.Proposal, cancel)
-            : await context.SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, cancel);
-        verdict = verdict.And(new() { Notes = evictor.DescribePlanned(evicted, snapshot) });
-        var deployment = planner.Plan(verdict, context.Time.GetUtcNow(), context.Requester.Name);
-        deployment = await new PreviewRecords(context).RenewAsync(deployment, request, planner, cancel);
-        if (request.IsDryRun)
-        {
-            return deployment;
-        }
-
-        if (planner.Intent.Target is { } target)
-        {
-            await context.Queue.OvertakeAsync(target, cancel);
-        }
-
-        return await new DeploymentWriter(context).BeginAsync(deployment, planner, cancel);
+        await new PreviewRecords(context).RenewAsync(snapshot.FindPreview(app), judgement.Preview, cancel);
+        return await new DeploymentWriter(context).BeginAsync(judgement.Deployment, judgement.Planner, cancel);
     }
 
     /// <summary>Secrets that have changed together go back together.</summary>

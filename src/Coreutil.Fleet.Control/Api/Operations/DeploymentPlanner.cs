@@ -42,7 +42,7 @@ internal sealed class DeploymentPlanner
         Intent = new(title, Claims.OfDeployment(proposal, app, secrets))
         {
             Deployment = proposal,
-            Target = secrets.Length == 0 ? new(app ?? "") { Units = services } : null,
+            Target = secrets.Length == 0 ? new(app ?? "") { Units = services, IsPruning = request.IsPruning } : null,
             IsOfPreview = preview is not null,
             HaltsGuests = preview is null,
         };

@@ -31,7 +31,9 @@ internal sealed class DeploymentRecords(OperationContext context)
         // The engine advances several times in the first moments of a deployment, and each of its writes can come between.
         for (int attempt = 0; attempt < OperationContext.AbortAttempts; attempt++)
         {
-            var deployment = Find(await context.ReadAsync(cancel), number);
+            var snapshot = await context.ReadAsync(cancel);
+            await context.Queue.ThrowIfCancelledAsync(snapshot, cancel);
+            var deployment = Find(snapshot, number);
             if (deployment.Progress.Failure is not null)
             {
                 return new(deployment.Progress, Revision: deployment.Plan.Revision);

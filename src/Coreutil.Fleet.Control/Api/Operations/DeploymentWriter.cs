@@ -17,6 +17,7 @@ internal sealed class DeploymentWriter(OperationContext context)
     {
         var (plan, snapshot) = (deployment.Plan, planner.Snapshot);
         bool hasOperations = OperationRules.HasOperations(snapshot);
+        await context.Queue.OvertakeAsync(planner.Intent.Target ?? new(plan.App ?? ""), cancel);
         if (plan.App is { } app && planner.Scope.Adopted.Any())
         {
             await AdoptAsync([.. planner.Scope.Adopted], app, cancel);

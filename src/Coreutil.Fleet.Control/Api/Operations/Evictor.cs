@@ -1,11 +1,8 @@
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
-using Coreutil.Fleet.Releases;
 using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
-using Coreutil.Units.Files;
 using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Api.Operations;
@@ -20,30 +17,6 @@ internal sealed class Evictor(OperationContext context)
            where one.Preview.IsActive
            select $"the {PreviewStops.Describe(PreviewStops.Plan(one, app: null, snapshot, context.Time.GetUtcNow()), "would stop")}",
     ];
-
-    /// <summary>Files without an application stop no preview, because their user may only have forgotten its name.</summary>
-    public Evicted[] FindInWayOfDeployment(DeployRequest request, Dictionary<string, StoredUnit> given, DeploymentPlanner planner)
-    {
-        if (request is not { App: not null, Secret: null } || planner.Intent.IsOfPreview)
-        {
-            return [];
-        }
-
-        var evicted = new PreviewEvictions(request.App, planner.Snapshot, FindUnplaced).Find(planner.Scope.Proposal.Changed);
-        ThrowIfRefused(evicted.Select(one => WhyNotAside(one, planner.Snapshot)).FirstOrDefault(why => why is not null), ErrorCode.TooOld);
-        return evicted;
-
-        string[] FindUnplaced(RegistrySnapshot snapshot)
-        {
-            var trial = new DeploymentPlanner(request, given, secrets: [], snapshot);
-            var proposal = trial.Scope.Proposal;
-            trial.Plan(UnitAdmission.JudgeWithAdvice(proposal), context.Time.GetUtcNow(), by: null);
-            var placed = Forecast.Settle(ClusterState.Of(snapshot) with { Jobs = proposal.UnitsAfter });
-            return [.. placed.Jobs.Values.Where(job => job.App == request.App && LacksMachine(job)).Select(job => job.Name)];
-        }
-
-        static bool LacksMachine(Job job) => job.NeedsMachine && !UnitName.IsTemplate(job.Name);
-    }
 
     public static Evicted[] FindInWayOfDrain(string[] machineIds, StopLimits limits, RegistrySnapshot snapshot)
     {
@@ -69,7 +42,7 @@ internal sealed class Evictor(OperationContext context)
             await StopAsync(one.Preview, stopped[^1], cancel);
         }
 
-        if (stopped.Concat(snapshot.Previews.Values.Where(IsLeaving)).DistinctBy(one => one.Id).ToArray() is [var first, ..] all)
+        if (stopped.Concat(PreviewStops.FindLeaving(app, snapshot, now)).DistinctBy(one => one.Id).ToArray() is [var first, ..] all)
         {
             string reason = string.Join(' ', all.Select(one => $"The {PreviewStops.Describe(one, "stops")}."));
             throw Busy(new Blocker($"the stop of the preview {first.App}", Claims.Application(first.App)) with { Reason = reason });
@@ -79,28 +52,6 @@ internal sealed class Evictor(OperationContext context)
         {
             throw Busy(PreviewRecords.EndOf(ending.Preview));
         }
-
-        bool IsLeaving(Preview one)
-        {
-            if (one is not { IsActive: true, Stop: { } stop } || stop.For != app)
-            {
-                return false;
-            }
-
-            return PreviewStops.IsStopping(one, snapshot, now) || PreviewStops.FindRecordsToRename(one, snapshot).Any();
-        }
-    }
-
-    private static string? WhyNotAside(Evicted one, RegistrySnapshot snapshot)
-    {
-        var old = snapshot.Machines.Values.FirstOrDefault(machine => PreviousRelease.KeepsNoDataAside(machine.CoreutilVersion));
-        if (old is null || one is not { Preview.IsActive: true, Taken: [var place, ..] })
-        {
-            return null;
-        }
-
-        return $"the preview {one.Preview.App} has {place}, which Machine({old.Id}) is too old to set aside: "
-            + $"finish the upgrade, or run {Hint.ForApp(one.Preview.App, "destroy")}";
     }
 
     /// <summary>The command waits in any case, so its next request repeats a stop that has failed.</summary>

@@ -54,30 +54,11 @@ internal sealed class PreviewRecords(OperationContext context)
     }
 
     /// <summary>
-    /// Creates, renews or removes the record as the request asks, and returns the deployment with a remark on that. It comes before the
-    /// deployment's own writes, so the first unit finds the record, and a failed deployment expires too.
+    /// Creates, renews or removes the record for a deployment. It comes before the deployment's own writes, so the first unit finds the
+    /// record, and a failed deployment expires too.
     /// </summary>
-    public async Task<Deployment> RenewAsync(
-        Deployment deployment, DeployRequest request, DeploymentPlanner planner, CancellationToken cancel)
-    {
-        var present = planner.Snapshot.FindPreview(request.App);
-        var next = PreviewRules.Plan(request, planner.Scope, planner.Snapshot, context.Time.GetUtcNow());
-        if (PreviewRules.Describe(present, next) is not { } remark)
-        {
-            return deployment;
-        }
-
-        if (request.IsDryRun)
-        {
-            remark = $"Without --dry-run: {remark}";
-        }
-        else
-        {
-            await WriteAsync(present, next, cancel);
-        }
-
-        return deployment with { Expires = next?.Deadline, Remarks = [.. deployment.Remarks ?? [], remark] };
-    }
+    public Task RenewAsync(Preview? present, Preview? next, CancellationToken cancel) =>
+        (present ?? next) is null ? Task.CompletedTask : WriteAsync(present, next, cancel);
 
     /// <summary>Names each machine that still has data of the preview. A machine that has tried to delete it has left its error.</summary>
     private static string[] WarnOfHolders(Preview preview, RegistrySnapshot snapshot)

@@ -51,13 +51,17 @@ public sealed class RegistrySecrets(
         {
             var versions = await ChooseVersionsAsync(values, snapshot, cancel);
             var first = FindFirst(versions, snapshot);
-            return new(IntentOf(first), async limit =>
+            return new(IntentOf(first), CarryOutAsync) { CheckAsync = CheckAsync };
+
+            async Task CheckAsync(CancellationToken limit) => UnitAdmission.Enforce(await _check.JudgeValuesAsync(values, snapshot, limit));
+
+            async Task<SecretReceipt> CarryOutAsync(CancellationToken limit)
             {
-                UnitAdmission.Enforce(await _check.JudgeValuesAsync(values, snapshot, limit));
+                await CheckAsync(limit);
                 await RegistryCall.RunAsync(() => StoreAsync(versions, values, snapshot, limit));
                 await RegistryCall.RunAsync(() => BeginAsync(first, limit));
                 return new(versions[0], IsFirst: first.Length > 0);
-            });
+            }
         }
     }
 
@@ -71,7 +75,10 @@ public sealed class RegistrySecrets(
             var versions = await ChooseVersionsAsync(request.Values, snapshot, cancel);
             var planner = FindFirst(versions, snapshot).Length < versions.Length ? PlannerOf(request, versions, snapshot) : null;
             var intent = request.IsDryRun ? IntentOf([]) : planner?.Intent ?? IntentOf(versions);
-            return new(intent, limit => SetAsync(request, versions, planner, snapshot, limit));
+            return new(intent, limit => SetAsync(request, versions, planner, snapshot, limit))
+            {
+                CheckAsync = limit => SetAsync(request with { IsDryRun = true }, versions, planner, snapshot, limit),
+            };
         }
     }
 
@@ -185,7 +192,7 @@ public sealed class RegistrySecrets(
             deployment = planner?.Plan(verdict, time.GetUtcNow(), Requester.Name) ?? deployment;
         }
 
-        var writer = new DeploymentWriter(new(registry, read, time));
+        var writer = new DeploymentWriter(new(registry, read, time) { Requester = Requester });
         return planner is null ? deployment : await writer.BeginAsync(deployment, planner, cancel);
     }
 

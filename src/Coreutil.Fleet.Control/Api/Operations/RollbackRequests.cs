@@ -18,6 +18,7 @@ internal sealed class RollbackRequests(OperationContext context)
         }
 
         var snapshot = await context.ReadAsync(cancel);
+        await (request.IsDryRun ? Task.CompletedTask : context.Queue.ThrowIfCancelledAsync(snapshot, cancel));
         var undone = DeploymentRecords.Find(snapshot, number);
         ThrowIfRefused(WhyNoRollback(undone, request.App));
         var back = request with { App = undone.Plan.App, IsPruning = false };

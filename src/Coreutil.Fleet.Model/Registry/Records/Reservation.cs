@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Registry.Records;
 
@@ -54,13 +55,25 @@ public sealed record Ticket(string Title, Reservation Reservation, string? By = 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsOfPreview { get; init; }
 
-    /// <summary>A deployment that still builds or uploads. It claims nothing yet, and only notes when it has begun.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool IsPreparing { get; init; }
-
-    /// <summary>The command waits for its turn. A ticket without claims is that of a build, or a cancellation.</summary>
+    /// <summary>The command waits for its turn. A ticket without claims is an announcement or a cancellation.</summary>
     [JsonIgnore]
     public bool IsWaiting => Attempt is null && !Reservation.IsEmpty;
+}
+
+/// <summary>The names of the further tickets of a command. No ID of a client has a dot.</summary>
+public static class TicketNames
+{
+    /// <summary>Notes when the command has begun. It claims nothing, so it can outlast a long build or the sleep of a laptop.</summary>
+    public static string Announcement(string command) => $"{command}.begun";
+
+    /// <summary>Its title says why the command must not go on.</summary>
+    public static string Cancellation(string command) => $"{command}.cancelled";
+
+    public static string CommandOf(string name) => name.Split('.')[0];
+
+    /// <summary>Returns the <see cref="Ticket.Place"/> of a command, or null if it has no ticket yet.</summary>
+    public static ulong? FindPlace(IReadOnlyDictionary<string, Ticket> tickets, string command) =>
+        (tickets.GetValueOrDefault(Announcement(command)) ?? tickets.GetValueOrDefault(command))?.Place;
 }
 
 /// <summary>What a command changes.</summary>
@@ -69,6 +82,23 @@ public sealed record CommandTarget(string? App = null)
 {
     /// <summary>A template stands for its instances.</summary>
     public string[] Units { get => field ?? []; init; }
+
+    /// <summary>The deployment also removes the other units of its application.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsPruning { get; init; }
+
+    public bool SharesUnit(CommandTarget other) => Units.Select(Instance.ServiceOf).Intersect(other.Units.Select(Instance.ServiceOf)).Any();
+
+    /// <summary>
+    /// True if this command could undo a later deployment. A rollback names no units, because it has yet to choose its deployment, and
+    /// neither does the change of a secret.
+    /// </summary>
+    public bool CouldUndo(CommandTarget later)
+    {
+        bool isRollback = Units is [];
+        bool isWhole = (IsPruning || later.IsPruning) && later.Units is not [];
+        return SharesUnit(later) || (App == later.App && (isRollback || isWhole));
+    }
 }
 
 /// <summary>A command that has not begun.</summary>

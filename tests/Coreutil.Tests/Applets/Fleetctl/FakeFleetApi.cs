@@ -8,8 +8,10 @@ using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Applets.Fleetctl.Operations;
+using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Units;
 using Coreutil.Units.Files;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
 
@@ -40,8 +42,7 @@ internal sealed class FakeFleetApi : IFleetApi, IInspectionApi
 
     public IOperationsApi Operations { get; set; } = new ScriptedOperations();
 
-    public IQueueApi Queue { get; } =
-        new CommandQueue(null!, _ => Task.FromResult(RegistrySnapshot.Empty), TimeProvider.System, requester: default);
+    public IQueueApi Queue { get; } = NewQueue();
 
     public IFilesApi? Files { get; init; }
 
@@ -168,6 +169,13 @@ internal sealed class FakeFleetApi : IFleetApi, IInspectionApi
         Task.FromResult(OpenChannel(user is null ? name : $"{name} as {user}"));
 
     public Task<ExecChannel> OpenPortAsync(string name, string machineId, CancellationToken cancel) => Task.FromResult(OpenChannel(name));
+
+    private static CommandQueue NewQueue()
+    {
+        var (keys, paths) = (new FakeKeys(), new RegistryKeys("/fleet/"));
+        var registry = new EtcdRegistry(keys, paths, new(keys, paths, TimeProvider.System, NullLogger.Instance));
+        return new(registry, _ => Task.FromResult(keys.ReadRegistry(paths)), TimeProvider.System, new(TicketId: "own"));
+    }
 
     private static async IAsyncEnumerable<string> ReadLinesAsync(string name, int lines)
     {

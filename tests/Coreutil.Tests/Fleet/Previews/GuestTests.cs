@@ -221,6 +221,40 @@ public sealed class GuestTests : IDisposable
         Assert.Equal("pr-web=v9", _fleet.Programs());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_deployment_that_its_secret_refuses_neither_stops_a_preview_nor_halts_its_deployment(bool isDeploying)
+    {
+        _fleet.SetSecret("env", "export A=1\n");
+        _fleet.Type(Preview(Text("v9", Site, "StateDirectory=notes\n")));
+        if (isDeploying)
+        {
+            _fleet.Hold(Preview(Text("v10", Site, "StateDirectory=notes\n")));
+        }
+
+        var (programs, phase) = (_fleet.Programs(), _fleet.Progress.Phase);
+        string deploy = _fleet.Deploy("shop", ("web", Text("v1", $"{Site}\nCredentialEnvironmentFile=env", "StateDirectory=notes\n")));
+
+        string refusal = _fleet.Expect(1, deploy);
+
+        refusal.Says("could not use this value of env");
+        Assert.Equal(_fleet.Expect(1, $"{deploy} --dry-run"), refusal);
+        Assert.Equal((programs, phase, null), (_fleet.Programs(), _fleet.Progress.Phase, _fleet.Registry.FindPreview("pr")!.Stop));
+    }
+
+    [Fact]
+    public void A_refused_value_of_a_secret_halts_no_preview()
+    {
+        _fleet.SetSecret("env", "A=1\n");
+        _fleet.Hold(Preview(Text("v9", "CredentialEnvironmentFile=env")));
+        _fleet.Type(_fleet.Deploy("shop", ("web", Text("v1", "CredentialEnvironmentFile=env"))));
+
+        _fleet.Expect(1, $"secret set env {_fleet.Write("value", "export A=2\n")}").Says("could not use this value of env");
+
+        Assert.False(_fleet.Registry.Deployments[1].Progress.IsOver);
+    }
+
     [Fact]
     public void A_refusal_keeps_its_advice_beside_a_preview()
     {

@@ -147,11 +147,15 @@ internal sealed class ScriptedFleet : IDisposable
     }
 
     /// <summary>Begins a command line of fleetctl. It runs while the time passes.</summary>
-    public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default)
+    public (Task<int> Exit, Screen Screen) Begin(string line, CancellationToken cancel = default) =>
+        Begin(line, () => Task.CompletedTask, cancel);
+
+    /// <param name="beforeRead">The command waits for it before each read of the registry.</param>
+    public (Task<int> Exit, Screen Screen) Begin(string line, Func<Task> beforeRead, CancellationToken cancel)
     {
         var screen = new Screen();
         bool needsIngress = ShowsIngress && line.StartsWith("deploy ", StringComparison.Ordinal);
-        var api = new RegistryApi(Store, Paths, _time, needsIngress ? ReadWithIngressAsync : ReadAsync, _machines[0].Etcd)
+        var api = new RegistryApi(Store, Paths, _time, ReadInTurnAsync, _machines[0].Etcd)
         {
             Key = SimulatedMachine.ClusterKey,
         };
@@ -159,6 +163,12 @@ internal sealed class ScriptedFleet : IDisposable
         var exit = Task.FromResult(0);
         Do(() => exit = ((AsynchronousCommandLineAction)parsed.Action!).InvokeAsync(parsed, cancel));
         return (exit, screen);
+
+        async Task<RegistrySnapshot> ReadInTurnAsync(CancellationToken limit)
+        {
+            await beforeRead();
+            return await (needsIngress ? ReadWithIngressAsync(limit) : ReadAsync(limit));
+        }
     }
 
     /// <summary>Runs a command line of fleetctl to its end. Returns its exit code, and both of its outputs.</summary>

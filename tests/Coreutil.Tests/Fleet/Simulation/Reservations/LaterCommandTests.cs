@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -93,6 +94,57 @@ public sealed class LaterCommandTests : IDisposable
     }
 
     [Fact]
+    public void Deployments_of_one_moment_all_run_although_the_later_one_is_ready_first()
+    {
+        var earlier = BeginBuild();
+        var later = _fleet.Begin(Release("v3"));
+        _fleet.Pass(1);
+
+        _fleet.Do(cancel => earlier.DeployAsync(RequestFor("v2"), cancel));
+
+        Assert.Equal((0, 3, "a-web=v3"), (_fleet.End(later), _fleet.RunsOf("a-web").Length, _fleet.Programs()));
+    }
+
+    [Theory]
+    [InlineData(false, "a-web=v2 a-worker=v1")]
+    [InlineData(true, "a-web=v1")]
+    public void A_slow_build_of_other_units_is_overtaken_only_by_a_pruning_deployment(bool isPruning, string running)
+    {
+        var slow = BeginBuild("a-worker.service");
+        _fleet.Type(isPruning ? Release("v1") : Release("v2").Replace(" --prune", "", StringComparison.Ordinal));
+        var request = RequestFor("v1") with { Files = [new("a-worker.service", Text("v1"))] };
+
+        var refusal = Record.Exception(() => _fleet.Do(cancel => slow.DeployAsync(request, cancel)));
+        _fleet.Finish();
+
+        Assert.Equal((isPruning, running), (refusal is FleetApiException, _fleet.Programs()));
+    }
+
+    [Fact]
+    public void A_new_secret_overtakes_no_build()
+    {
+        _fleet.SetSecret("key", "one");
+        _fleet.Type(_fleet.Deploy("a", ("web", Text("v1", "Credential=key"))));
+        var slow = BeginBuild(isPruning: true);
+
+        _fleet.SetSecret("key", "two");
+        _fleet.Do(cancel => slow.DeployAsync(RequestFor("v2"), cancel));
+
+        Assert.Equal((OperationPhase.Done, "a-web=v2"), (_fleet.Finish(), _fleet.Programs()));
+    }
+
+    [Theory]
+    [InlineData("rollback --app a --abort")]
+    [InlineData("rollback --app a 7")]
+    [InlineData("deploy")]
+    public void A_refused_command_leaves_no_ticket(string line)
+    {
+        _fleet.Expect(1, line == "deploy" ? _fleet.Deploy("a", ("web", Text("v2", "Credential=missing\nConnect=none:1000"))) : line);
+
+        Assert.Empty(_fleet.Registry.Tickets);
+    }
+
+    [Fact]
     public void A_build_that_ends_first_cancels_no_later_one()
     {
         var (earlier, later) = (BeginBuild(), BeginBuild());
@@ -128,13 +180,13 @@ public sealed class LaterCommandTests : IDisposable
 
     private string Release(string program) => _fleet.Deploy("a", ("web", Text(program)));
 
-    private RegistryOperations BeginBuild()
+    private RegistryOperations BeginBuild(string unit = "a-web.service", bool isPruning = false)
     {
         var operations = new RegistryOperations(_fleet.User, _ => Task.FromResult(_fleet.Registry), _fleet.Time)
         {
             Requester = new(Name: null, TicketId: $"{Guid.NewGuid():N}"),
         };
-        _fleet.Do(cancel => operations.Queue.AnnounceAsync(new("a") { Units = ["a-web.service"] }, cancel));
+        _fleet.Do(cancel => operations.Queue.AnnounceAsync(new("a") { Units = [unit], IsPruning = isPruning }, cancel));
         return operations;
     }
 }
