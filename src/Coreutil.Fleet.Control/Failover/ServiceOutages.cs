@@ -116,17 +116,12 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
             return Outage.Lasting(subject, $"{cause}, and a preview has no backups");
         }
 
-        string? advice = keeper switch
-        {
-            { Requirements.Service.HasPrimary: true } => KeepReplicas,
-            { Application.Backup: null } => $"add Backup= to {keeper.Service}",
-            { Requirements.Service.IsWithdrawn: true } => "run three replicas with Instances= and CheckPrimary=",
-            _ => null,
-        };
-        return Outage.Lasting(subject, cause, advice) with
+        var saver = OtherCopies.FindSaver(keeper, state.Jobs.Values.Where(job => job.TargetMachine == keeper.TargetMachine));
+        string? advice = saver is null ? $"add Backup= to {keeper.Service}" : null;
+        return Outage.Lasting(subject, cause, keeper.Requirements.Service.HasPrimary ? KeepReplicas : advice) with
         {
             NeedsBackup = true,
-            LastBackup = state.Backups.GetValueOrDefault(keeper.Name)?.Snapshots.FirstOrDefault()?.Time,
+            LastBackup = state.Backups.GetValueOrDefault((saver ?? keeper).Name)?.Snapshots.FirstOrDefault()?.Time,
         };
     }
 }

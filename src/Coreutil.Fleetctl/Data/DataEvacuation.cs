@@ -44,7 +44,7 @@ public static class DataEvacuation
         var copies = names.Copies.Where(copy => copy.State != DataCopy.Older && machineIds.Contains(copy.MachineId));
         var users = copies.SelectMany(copy => copy.Users).Select(user => user.Unit).ToHashSet();
 
-        // A preview has no backups, so its data cannot move. It stays, and holds up nothing.
+        // Previews and replicas have no backups, so their data cannot move. They stay, and hold up nothing.
         var previews = (await api.Operations.ListAppsAsync(cancel)).Where(app => app.Preview is not null);
         var guests = previews.SelectMany(app => app.Units).ToHashSet();
         return
@@ -53,6 +53,7 @@ public static class DataEvacuation
                where (users.Contains(unit.Name) || machineIds.Contains(unit.MachineId)) && !guests.Contains(unit.Name)
                let own = XFleetRequirements.Read(unit.Name, unit.File)
                where own.IsSticky && (unit.MachineId is not null || !own.IsOneTime || own.Application.Backup is not null)
+               where !own.Service.HasPrimary
                orderby own.Application.Backup is null
                select unit.Name,
         ];

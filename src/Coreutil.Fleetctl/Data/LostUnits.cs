@@ -19,7 +19,8 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
     /// </summary>
     public async Task<bool> RestoreAsync(Func<string, DataRequest> requestOf)
     {
-        var jobs = (await api.ListUnitsAsync(cancel)).ToDictionary(unit => unit.Name, JobOf);
+        var units = await api.ListUnitsAsync(cancel);
+        var jobs = units.ToDictionary(unit => unit.Name, JobOf);
         var absent = await ListAbsentAsync(jobs);
         var answering = (await api.ListMachinesAsync(cancel)).Select(machine => machine.Id).Except(absent.Select(one => one.Machine));
         if (named.Intersect(answering).FirstOrDefault() is { } alive)
@@ -40,6 +41,10 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
         }
 
         var rest = await ListAbsentAsync(jobs);
+        var remaining = units.Where(unit => unit.MachineId is not null && rest.All(one => one.Job.Name != unit.Name));
+        var replicas = Array.FindAll(rest, one => one.IsLost && OtherCopies.HasReplica(one.Job, remaining.Select(unit => jobs[unit.Name])));
+        await TellReplicasAsync(replicas);
+        rest = [.. rest.Except(replicas)];
         await TellRestAsync([.. rest.OrderByDescending(one => graph.RankOf(one.Job.Name))]);
         if (absent.Length == 0 || (named.Length > 0 && !absent.Any(one => one.IsLost)))
         {
@@ -91,6 +96,15 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
         {
             await context.Error.WriteLineAsync($"Error restoring {request.Unit}: {failure.Message}\n{failure.Advice}".TrimEnd());
             return false;
+        }
+    }
+
+    private async Task TellReplicasAsync(Absent[] replicas)
+    {
+        foreach (string name in replicas.Select(one => one.Job.Name))
+        {
+            await context.Out.WriteLineAsync(
+                $"{name} is a replica, and needs no restore. When a further machine has joined: {Hint.Line("data use --empty", name)}");
         }
     }
 

@@ -16,11 +16,10 @@ internal sealed class DataRules(ClusterState state)
     /// <summary>Each sticky unit that changes its machine must have all its data in the backup of one of the owners.</summary>
     public string? WhyTied(DataRequest request, ImmutableArray<Job> group, Job[] owners)
     {
-        var covered = owners.SelectMany(PlacesOf).ToHashSet();
         foreach (var job in group)
         {
             string subject = job.Name == request.Unit ? job.Name : $"{job.Name} is tied to {request.Unit}, and";
-            bool isCovered = PlacesOf(job) is [_, ..] places && places.All(place => place.Parents.Prepend(place).Any(covered.Contains));
+            bool isCovered = OtherCopies.Covers(owners, job);
             if ((job.Requirements.IsSticky || job.Name == request.Unit) && (!isCovered || job.Application.KeepsImageVolumes))
             {
                 string unload = Hint.Of("unload", group.Select(one => one.Name));
@@ -157,6 +156,8 @@ internal sealed class DataRules(ClusterState state)
     private (string Lack, string Advice) DescribeLack(Job? job) => job switch
     {
         not null when state.IsOfPreview(job) => ("is a preview's, and has no backups", "destroy the preview, and deploy it anew"),
+        { Requirements.Service.HasPrimary: true } =>
+            ("is a replica, and has no backups", $"with a further machine, {Hint.Of("data use --empty", job.Name)} copies it anew"),
         { Application.DeclinesBackup: true } => ("has Backup=none", "name a secret there, and deploy it"),
         _ => ("has no Backup=", "add that line to [X-Fleet], and deploy it"),
     };

@@ -211,7 +211,9 @@ internal sealed class DataStages(DataRun run, ClusterState state)
     private string? FindLostNeed(Job job)
     {
         var needed = new DependencyGraph(state.Jobs, [job.Name]).FindNeeded(job.Name).ToHashSet();
-        var lost = state.Jobs.Values.FirstOrDefault(one => needed.Contains(one.Service) && DataTexts.FindStuck(one, state) is not null);
+        var isStuck = state.Jobs.Values.Where(one => needed.Contains(one.Service) && one.TargetState != TargetState.Inactive)
+            .ToLookup(one => DataTexts.FindStuck(one, state) is not null);
+        var lost = isStuck[true].FirstOrDefault(one => !OtherCopies.HasReplica(one, isStuck[false]));
         return lost is null ? null : $", and it needs {lost.Name}, which waits for its data: restore that too";
     }
 }

@@ -62,7 +62,6 @@ public sealed class ForecastTests
                 Advice: with MachineOf=db.service in web.service, only one machine can take it down
               db.service, until the machine is back: db.service stays with its data, by Backup=
                 Last backup: 5min ago
-                Advice: run three replicas with Instances= and CheckPrimary=
 
             """,
             fleet.Type("status --failover --machine m2"));
