@@ -95,7 +95,7 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
         bool hasBegun = machine.Host is { State: not HostState.Present };
         if (!isForced && !hasBegun && Array.Find(losses, loss => loss.IsStrict) is { } strict)
         {
-            throw new JoinException($"{strict.Text}, with Sticky=strict: {Advise(strict, machine, facts)}");
+            throw new JoinException($"{strict.Text}, which a strict unit needs: {Advise(strict, machine, facts)}");
         }
 
         return [.. losses.Select(loss => $"{loss.Text}, which leaves the cluster with it: {NextStep(loss)}")];

@@ -2,6 +2,7 @@ using Coreutil.Fleet.Backups;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Supplies;
 using Coreutil.Units;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Agent;
 
@@ -11,6 +12,9 @@ namespace Coreutil.Fleet.Agent;
 /// </summary>
 public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnits units)
 {
+    // The file of a deployed unit does not show that it is strict, but the engine has its copies watched.
+    private HashSet<string> _watched = [];
+
     /// <summary>The units whose last start was refused, as of this pass.</summary>
     public string[] Held { get; private set; } = [];
 
@@ -21,7 +25,8 @@ public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnit
     public void Follow(Assignment orders)
     {
         var current = units.Current;
-        Held = [.. current.Where(unit => unit.Value.NeedsGuard && guard.IsHeld(unit.Key)).Select(unit => unit.Key)];
+        _watched = [.. orders.Copies.Where(copy => !copy.IsFirst).Select(copy => copy.Unit)];
+        Held = [.. current.Where(unit => NeedsGuard(unit.Key, unit.Value) && guard.IsHeld(unit.Key)).Select(unit => unit.Key)];
 
         // The agent starts an interrupted unit again, and that start waits for the data like any other. A job's run has failed instead.
         string[] owedStart = [.. Held.Where(name => current[name] is { IsStarted: true, Application.IsJob: false })];
@@ -41,7 +46,7 @@ public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnit
     /// <summary>Returns the file with its guard, if the unit needs one.</summary>
     public string Complete(string name, string loaded)
     {
-        if (!units.Recognise(name, loaded).NeedsGuard)
+        if (!NeedsGuard(name, units.Recognise(name, loaded)))
         {
             return loaded;
         }
@@ -58,7 +63,7 @@ public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnit
     public AgentTask[] Plan(IReadOnlySet<string> replaced) =>
     [
         .. from unit in units.Current
-           where unit.Value.NeedsGuard && !replaced.Contains(unit.Key)
+           where NeedsGuard(unit.Key, unit.Value) && !replaced.Contains(unit.Key)
            where units.Loaded.TryGetValue(unit.Key, out string? loaded) && LoadedText.GuardOf(loaded) != guard.CommandOf(unit.Key)
            select new AgentTask.Guard(unit.Key, "its file lacks the guard for its data"),
     ];
@@ -73,4 +78,7 @@ public sealed class UnitGuards(StartGuard guard, IUnitManager manager, LocalUnit
             await manager.LoadAsync(name, StartBar.IsIn(loaded) ? StartBar.AddTo(guarded) : guarded, cancel);
         }
     }
+
+    private bool NeedsGuard(string name, LocalUnit unit) =>
+        unit.NeedsGuard || (_watched.Contains(name) && UnitName.Suffix(name) == "service");
 }

@@ -43,6 +43,10 @@ public sealed record DataUser(string Unit, string? App = null)
     /// <inheritdoc cref="Registry.Data.DataUse.KeepsName"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool KeepsName { get; init; }
+
+    /// <summary>The unit never starts without this data. The file of a deployed unit need not say so.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsStrict { get; init; }
 }
 
 /// <param name="IsEmpty">The unit begins anew. Such a choice has no machine.</param>

@@ -38,7 +38,8 @@ public static class DeploySteps
                 target = isIdle ? former.TargetState : FirstTarget(name, triggered);
             }
 
-            var changed = old is null ? Job.Planned(name, file, target) : old.With(file) with { TargetState = target };
+            var changed = old is null ? Job.Deployed(name, file, target) : old.With(file) with { TargetState = target };
+            changed = isRollback ? changed : changed with { IsDeployed = true };
             string? refusal = changed.Requirements.FindContradiction() ?? WhyUnusable(changed, triggered);
             if ((refusal ?? WhyImpossible(old, changed, state, files)) is { } reason)
             {

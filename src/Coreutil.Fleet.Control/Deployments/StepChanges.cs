@@ -87,7 +87,7 @@ internal sealed class StepChanges(Deployment deployment, ClusterState state)
             return new();
         }
 
-        var job = state.Jobs.GetValueOrDefault(step.Unit) ?? Job.Planned(step.Unit, file, step.Target);
+        var job = state.Jobs.GetValueOrDefault(step.Unit) ?? Job.Deployed(step.Unit, file, step.Target);
         return forecast.Apply(step, step.WasSticky ? job.With(file).AsSticky() : job.With(file));
     }
 

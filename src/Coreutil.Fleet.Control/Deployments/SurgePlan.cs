@@ -38,7 +38,7 @@ internal static class SurgePlan
         {
             var file = FileOf(step, files);
             var old = state.Jobs.GetValueOrDefault(step.Unit);
-            var changed = old?.With(file) ?? Job.Planned(step.Unit, file, step.Target);
+            var changed = old?.With(file) ?? Job.Deployed(step.Unit, file, step.Target);
             changed = step.WasSticky ? changed.AsSticky() : changed;
             string cause = isAsked && !changed.Requirements.AllowsSurge ? "--surge" : "Surge=true";
             if (old is not null && !step.IsDemoting && Add(step, old, changed) is { } obstacle)
@@ -94,7 +94,7 @@ internal static class SurgePlan
     /// <summary>Returns the step's unit with a file. A unit that was sticky stays so during the deployment.</summary>
     public static Job After(DeployStep step, StoredUnit file)
     {
-        var job = Job.Planned(step.Unit, file, step.Target);
+        var job = Job.Deployed(step.Unit, file, step.Target);
         return step.WasSticky ? job.AsSticky() : job;
     }
 

@@ -65,7 +65,7 @@ internal static class PlannedUnits
             if (state.FindFile(isDone ? step.To : step.From ?? step.To) is { } file)
             {
                 var present = jobs.GetValueOrDefault(step.Unit);
-                jobs[step.Unit] = present?.With(file) ?? Job.Planned(step.Unit, file, step.Target) with { App = plan.App };
+                jobs[step.Unit] = present?.With(file) ?? Job.Deployed(step.Unit, file, step.Target) with { App = plan.App };
             }
         }
 

@@ -54,7 +54,7 @@ internal static class ComingOwners
                where present?.TargetMachine is null || !Owns(present)
                let file = state.FindFile(step.To)
                where file is not null
-               let planned = present?.With(file) ?? Job.Planned(step.Unit, file, step.Target)
+               let planned = present?.With(file) ?? Job.Deployed(step.Unit, file, step.Target)
                where Owns(planned) && !DataView.AreApart(job, planned)
                select WithoutAbsentPeers(planned),
         ];

@@ -20,9 +20,15 @@ public sealed record Job
     /// <summary>The store's index at the creation of the job. A later job has a higher index.</summary>
     public ulong CreatedIndex { get; init; }
 
+    /// <summary>Those of the file, with the defaults of a deployed unit, and with its <see cref="Relocation"/>.</summary>
     public XFleetRequirements Requirements
     {
-        get => Relocation is { } moved && moved.Pin == field.MachineId ? field with { MovedTo = moved.Machine } : field;
+        get
+        {
+            var own = IsDeployed ? field.AsDeployed() : field;
+            return Relocation is { } moved && moved.Pin == own.MachineId ? own with { MovedTo = moved.Machine } : own;
+        }
+
         init;
     } = XFleetRequirements.None;
 
@@ -65,7 +71,7 @@ public sealed record Job
     /// <summary>The unit is a job whose file has had its run, so it needs its downloads no more.</summary>
     public bool HasRun => OnlyRun is { Result: not RunResult.Running };
 
-    /// <summary>A halted deployment has taken <c>Sticky=true</c> from the file. The unit stays sticky until one is done.</summary>
+    /// <summary>A halted deployment has left a file that is not sticky. The unit stays sticky until one is done.</summary>
     public bool StaysSticky { get; init; }
 
     public JobVersion Version => new(Unit.Hash, Exceptions);
@@ -86,6 +92,9 @@ public sealed record Job
     /// <summary>Returns a job that is not in the registry yet. It counts as later than all others.</summary>
     public static Job Planned(string name, StoredUnit file, TargetState target) =>
         new Job { Name = name, Unit = file, CreatedIndex = ulong.MaxValue, TargetState = target }.With(file);
+
+    /// <summary>Returns a job that a deployment is yet to create.</summary>
+    public static Job Deployed(string name, StoredUnit file, TargetState target) => Planned(name, file, target) with { IsDeployed = true };
 
     /// <summary>Returns the job with this file on all its machines.</summary>
     public Job With(StoredUnit file) => this with

@@ -18,13 +18,15 @@ public sealed record NamedData(string Setting, string Value, DataPlace Place)
     /// <summary>The second name in <c>StateDirectory=DIRECTORY:LINK</c> (systemd.exec(5)).</summary>
     public bool IsLink { get; init; }
 
+    /// <summary>The unit writes files there that outlast it.</summary>
+    public bool IsWritten => IsWritable && !IsLink && Place.IsLasting;
+
     public override string ToString() => $"{Setting}={Value}";
 
     /// <summary>Returns the data that a backup has: all that the unit writes. A directory stands for those in it.</summary>
     public static DataPlace[] WrittenPlaces(IEnumerable<NamedData> named)
     {
-        var written = named.Where(data => data is { IsWritable: true, IsLink: false, Place.IsLasting: true });
-        DataPlace[] places = [.. written.Select(data => data.Place).Distinct()];
+        DataPlace[] places = [.. named.Where(data => data.IsWritten).Select(data => data.Place).Distinct()];
         return Array.FindAll(places, place => !place.Parents.Any(places.Contains));
     }
 

@@ -4,7 +4,7 @@ namespace Coreutil.Fleet.Jobs;
 /// A volume or directory that a unit has on a machine, as the record of data says. The engine puts it into that machine's assignment, to
 /// ask for one of two things. The machine names it again in its answer.
 /// <para>
-/// For a unit with <c>Sticky=strict</c>, which must never start without its data, the machine watches the copy, and reports if it
+/// For a strict unit, which must never start without its data, the machine watches the copy, and reports if it
 /// vanishes. For any other unit the copy is new on record, and the machine reports whether it had files there before the first start.
 /// </para>
 /// </summary>

@@ -61,13 +61,20 @@ public sealed record XFleetRequirements
     /// <summary>The unit is sticky, and never starts away from the current copy of its data.</summary>
     public bool IsStrict { get; init; }
 
+    /// <summary>The value of <c>Sticky=</c>, or null.</summary>
+    public Stickiness? StatedStickiness { get; init; }
+
+    /// <summary>The unit writes data and has no <c>Sticky=false</c>, but is not strict yet. See <see cref="AsDeployed"/>.</summary>
+    private bool IsStrictIfDeployed { get; init; }
+
     /// <summary>The line that keeps a sticky unit on its machine, for messages.</summary>
     public string StickySetting => this switch
     {
         { Application.KeepsImageVolumes: true } => "ImageVolumes=keep",
         { Application.DeclinesBackup: true } => "Backup=none",
         { Application.HasBackupLine: true } => "Backup=",
-        { IsStrict: true } => "Sticky=strict",
+        { StatedStickiness: Stickiness.Strict } => "Sticky=strict",
+        { StatedStickiness: null } when Data.FirstOrDefault(data => data.IsWritten) is { } written => $"{written}",
         _ => "Sticky=true",
     };
 
@@ -135,7 +142,9 @@ public sealed record XFleetRequirements
         bool isOneshot = file.Value("Service", "Type") == "oneshot" && !file.IsOn("Service", "RemainAfterExit");
         bool keepsVolumes = application.TiesToImageVolumes(unitName) && !section.One(XFleetTable.Global);
         var stickiness = keepsVolumes || application.HasBackupLine ? Stickiness.Strict : section.One(XFleetTable.Sticky);
-        bool hasData = application.Container?.Volumes.Any(volume => volume.IsWritable) == true;
+        bool hasVolume = application.Container?.Volumes.Any(volume => volume.IsWritable) == true;
+        var data = NamedData.Read(unitName, file, application.Container);
+        bool keepsData = data.Any(one => one.IsWritten) && !section.One(XFleetTable.Global);
 
         // fleet 1.0 copies its own view of a template into a new instance.
         var metadata = section.All(XFleetTable.MachineMetadata)
@@ -148,9 +157,11 @@ public sealed record XFleetRequirements
             Replaces = Words(section.All(XFleetTable.Replaces)),
             Metadata = ReadMetadata(metadata),
             IsGlobal = section.One(XFleetTable.Global),
-            IsSticky = stickiness is null ? hasData && !section.One(XFleetTable.Global) : stickiness != Stickiness.None,
+            IsSticky = stickiness is null ? hasVolume && !section.One(XFleetTable.Global) : stickiness != Stickiness.None,
             IsStrict = stickiness == Stickiness.Strict,
-            Data = NamedData.Read(unitName, file, application.Container),
+            IsStrictIfDeployed = keepsData && stickiness is null or Stickiness.Sticky,
+            StatedStickiness = section.One(XFleetTable.Sticky),
+            Data = data,
             NeedsMember = section.One(XFleetTable.MembersOnly) == true,
             IsOneshot = file.Value("Service", "Type") == "oneshot",
             IsOneTime = isOneshot || application.IsJob,
@@ -169,6 +180,10 @@ public sealed record XFleetRequirements
             Mistake = section.FindError() ?? misuse ?? ServiceSettings.FindMisuse(section),
         };
     }
+
+    /// <summary>Adds the default of a deployed unit: one that writes data is strict, unless its file says <c>Sticky=false</c>.</summary>
+    public XFleetRequirements AsDeployed() =>
+        IsStrictIfDeployed ? this with { IsSticky = true, IsStrict = true, IsStrictIfDeployed = false } : this;
 
     public bool IsMetBy(string machineId) => MachineId is null || IsPinnedTo(machineId) || MovedTo == machineId;
 

@@ -353,6 +353,9 @@ internal sealed class RegistryView
     private bool IsDeployed(string unit) =>
         OwnerOf(unit) is not null || _branches.GetValueOrDefault(new("job", unit))?.ContainsKey("x-deployed") == true;
 
+    private bool IsDeployed(string unit, XFleetRequirements own) =>
+        IsDeployed(unit) || IsDeployed(Instance.ServiceOf(own.StandsFor ?? unit));
+
     /// <summary>An instance belongs to the application of its template, and is deployed with it, whatever has created it.</summary>
     private void MarkInstancesOfNewOwners()
     {
@@ -516,9 +519,11 @@ internal sealed class RegistryView
 
         // Reuse the parsed requirements, because the text rarely changes while the states change often.
         var requirements = _snapshot.Jobs.TryGetValue(name, out var before) && before.Unit.Hash == hash && !before.StaysSticky
-            && before.Relocation is null
+            && before.Relocation is null && (!before.IsDeployed || IsDeployed(name, before.Requirements))
             ? before.Requirements
             : UnitText.ReadRequirements(name, UnitText.Read(text));
+        bool isDeployed = IsDeployed(name, requirements);
+        requirements = isDeployed ? requirements.AsDeployed() : requirements;
         bool staysSticky = Value("x-sticky") == hash;
         return (new()
         {
@@ -529,7 +534,7 @@ internal sealed class RegistryView
             TargetMachine = requirements.IsGlobal ? null : Value("target"),
             LaunchedOn = Value("job-state"),
             App = Value("x-app") ?? OwnerOf(Instance.ServiceOf(requirements.StandsFor ?? name)),
-            IsDeployed = IsDeployed(name) || IsDeployed(Instance.ServiceOf(requirements.StandsFor ?? name)),
+            IsDeployed = isDeployed,
             StopId = Value("x-stopped"),
             StopIndex = leaves.GetValueOrDefault("x-stopped").CreatedIndex,
             IsSetByUser = leaves.ContainsKey("x-manual"),

@@ -69,7 +69,12 @@ public sealed class DataPull
         var missed = views.FirstOrDefault(view => view.IsStrict && view.IsAwayOn(machineId) && !HasOwnerThere(view));
         return missed is null ? null : DataTexts.Where(missed, state);
 
-        bool IsNew(DataPlace place) => state.Data.Find(place)?.Uses.Any(use => use.Unit == job.Name && IsThere(use)) != true;
+        // A unit without a record must not restart just because it, or another user of its data, becomes strict.
+        bool IsNew(DataPlace place)
+        {
+            var own = (state.Data.Find(place)?.Uses ?? []).RemoveAll(use => use.Unit != job.Name);
+            return own.IsEmpty ? state.StateOf(job, machineId) is null : !own.Any(IsThere);
+        }
 
         bool HasOwnerThere(DataView view) => view.Unchosen.Any(use => IsThere(use) || IsHandedOver(use));
 

@@ -26,7 +26,7 @@ public sealed class DataView
         var byApartness = relevant.ToLookup(use => AreApart(job, use.Unit, state));
         var otherOwners = byApartness[true].Where(use => use is { Role: DataRole.Owner, Standing: not DataStanding.Older });
         Foreign = otherOwners.Select(use => use.Machine).ToHashSet();
-        Uses = [.. byApartness[false].Where(use => use.Unit == job.Name || !Foreign.Contains(use.Machine))];
+        Uses = [.. byApartness[false].Where(use => use.Unit == job.Name || !(Foreign.Contains(use.Machine) || IsBeside(use)))];
 
         DataUse[] current = [.. Uses.Where(use => use.Standing == DataStanding.Current)];
         var highest = current.Select(use => use.Role).DefaultIfEmpty().Max();
@@ -43,6 +43,10 @@ public sealed class DataView
         bool servesAbsent = job.Application.IsJob && highest == DataRole.Owner
             && deciding.All(use => use.IsPlaced && !state.Machines.ContainsKey(use.Machine));
         IsStrict = job.Requirements.IsStrict || servesStrict || servesAbsent;
+
+        // The service of an outer or inner directory may run where this place has no copy, so it must not draw a dump there.
+        bool IsBeside(DataUse use) => use is { Role: DataRole.Owner, Standing: DataStanding.Current }
+            && same.Any(other => other.Role == DataRole.Owner) && !same.Any(other => other.Machine == use.Machine);
 
         bool Concerns(DataUse use) => IsKept && (use.Role >= highest || (use.Unit == job.Name && use.IsPlaced));
     }

@@ -23,9 +23,7 @@ public sealed class FenceRule(RegistrySnapshot snapshot, ClusterState state, Boa
     {
         var unaware = snapshot.Machines.Values.Where(machine => machine.Fences == FenceScope.None);
         var machines = unaware.Select(machine => KeyValuePair.Create(machine.Id, machine with { Fences = FenceScope.Deployed }));
-        var unmarked = DeployedUnits.FindUnmarked(DeployedUnits.FindUnread(snapshot), snapshot);
-        var jobs = unmarked.Select(name => KeyValuePair.Create(name, snapshot.Jobs[name] with { IsDeployed = true }));
-        var state = ClusterState.Of(snapshot with { Machines = snapshot.Machines.SetItems(machines), Jobs = snapshot.Jobs.SetItems(jobs) });
+        var state = ClusterState.Of(DeployedUnits.Foresee(snapshot) with { Machines = snapshot.Machines.SetItems(machines) });
         var rule = new FenceRule(snapshot, state, new(state));
         return [.. state.Machines.Keys.SelectMany(id => rule.ListOn(id) ?? []).Order(StringComparer.Ordinal)];
     }

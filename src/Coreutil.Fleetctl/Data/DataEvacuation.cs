@@ -1,6 +1,5 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleetctl.Data;
@@ -51,7 +50,7 @@ public static class DataEvacuation
         [
             .. from unit in await api.ListUnitsAsync(cancel)
                where (users.Contains(unit.Name) || machineIds.Contains(unit.MachineId)) && !guests.Contains(unit.Name)
-               let own = XFleetRequirements.Read(unit.Name, unit.File)
+               let own = names.JobOf(unit).Requirements
                where own.IsSticky && (unit.MachineId is not null || !own.IsOneTime || own.Application.Backup is not null)
                where !own.Service.HasPrimary
                orderby own.Application.Backup is null

@@ -24,6 +24,12 @@ internal sealed class DataNames(IFleetApi api, string? app, DataCopy[] copies, M
         return new(api, app, Array.FindAll(all, copy => own.Contains(copy.Data)), new(known.Concat(recorded)));
     }
 
+    /// <summary>Returns the unit with the requirements that the engine gives it.</summary>
+    public Job JobOf(UnitEntry unit) => Job.Planned(unit.Name, new("", unit.File.Serialise()), TargetState.Launched) with
+    {
+        IsDeployed = Copies.Any(copy => copy.Users.Any(user => user.IsStrict && user.Unit == unit.Name)),
+    };
+
     public static bool HasBackup(UnitEntry unit) => XFleetRequirements.Read(unit.Name, unit.File).Application.Backup is not null;
 
     /// <summary>Returns all copies of the data that a word means by its name or by a user.</summary>

@@ -20,7 +20,7 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
     public async Task<bool> RestoreAsync(Func<string, DataRequest> requestOf)
     {
         var units = await api.ListUnitsAsync(cancel);
-        var jobs = units.ToDictionary(unit => unit.Name, JobOf);
+        var jobs = units.ToDictionary(unit => unit.Name, names.JobOf);
         var absent = await ListAbsentAsync(jobs);
         var answering = (await api.ListMachinesAsync(cancel)).Select(machine => machine.Id).Except(absent.Select(one => one.Machine));
         if (named.Intersect(answering).FirstOrDefault() is { } alive)
@@ -61,8 +61,6 @@ internal sealed class LostUnits(IFleetApi api, AppletContext context, DataNames 
         bool areAllBack = await FinalState.JudgeAsync(api, context, unrestored, cancel) == ExitCode.Success;
         return areAllBack && failed.Count == 0 && absent.Any(one => one.IsLost);
     }
-
-    private static Job JobOf(UnitEntry unit) => Job.Planned(unit.Name, new("", unit.File.Serialise()), TargetState.Launched);
 
     private async Task<Absent[]> ListAbsentAsync(Dictionary<string, Job> jobs)
     {

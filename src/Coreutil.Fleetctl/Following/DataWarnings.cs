@@ -40,7 +40,7 @@ internal sealed class DataWarnings(IFleetApi api, AppletContext context)
         foreach (string name in moving)
         {
             var named = await api.FindUnitAsync(name, cancel) is { } unit ? XFleetRequirements.Read(name, unit.File).Data : [];
-            string left = string.Join(" and ", named.Where(data => data is { IsWritable: true, IsLink: false, Place.IsLasting: true }));
+            string left = string.Join(" and ", named.Where(data => data.IsWritten));
             if (left.Length > 0)
             {
                 context.Error.WriteLine($"WARNING: {name} leaves its data in {left} on {from}: it is not sticky");

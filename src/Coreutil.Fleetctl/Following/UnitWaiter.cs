@@ -234,8 +234,8 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
     private async Task RefuseLackOfDataAsync(UnitEntry unit, CancellationToken cancel)
     {
         string name = unit.Name;
-        bool isStrict = XFleetRequirements.Read(name, unit.File).IsStrict;
-        var notices = isStrict ? await _turns.RunAsync(() => api.Data.ListDataNoticesAsync(cancel)) : [];
+        bool mayBeStrict = XFleetRequirements.Read(name, unit.File).AsDeployed().IsStrict;
+        var notices = mayBeStrict ? await _turns.RunAsync(() => api.Data.ListDataNoticesAsync(cancel)) : [];
         if (notices.Any(notice => notice.Unit == name && notice.IsWaiting))
         {
             throw new UnitWaitException($"{name} lacks its data: see {Hint.Of("why", name)}");

@@ -55,11 +55,6 @@ internal sealed class Scheduling
             unit.AddLine("X-Fleet", "Sticky=true");
         }
 
-        if (_writers.Contains(service.Name))
-        {
-            unit.AddLine("X-Fleet", "Sticky=strict");
-        }
-
         if (!_jobs.Contains(service.Name))
         {
             // Compose keeps the volumes that an image declares, and only an engine can tell whether it has any.

@@ -1,5 +1,6 @@
 using Coreutil.Core.Releases;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Migrations.History;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
@@ -9,6 +10,8 @@ namespace Coreutil.Fleetctl.Migrations;
 public static class SafeDefaults
 {
     private const string Fence = "stops on a machine that is cut off, before it starts elsewhere; Surge=true lets it run on";
+
+    private const string Strict = "becomes strict where it runs, so it waits for that machine; Sticky=false lets it start empty elsewhere";
 
     private static readonly Version _first = new(0, 8);
 
@@ -28,6 +31,15 @@ public static class SafeDefaults
             yield return $"- each of these units {Fence}: {fenced}";
         }
 
+        if (snapshot is null)
+        {
+            yield return $"- a deployed unit that writes data {Strict}";
+        }
+        else if (Names(DeployedUnits.Foresee(snapshot).Jobs.Values.Where(BecomesStrict).Select(job => job.Name)) is { Length: > 0 } strict)
+        {
+            yield return $"- each of these units writes data, and {Strict}: {strict}";
+        }
+
         yield return "- a deployed unit keeps its access to etcd until its file changes, and then writes only below its Keys=";
         yield return "- such a changed unit cannot read fleet's keys, and no program without root or a login can change an Announce= key";
         yield return "- the socket serves no dashboard: run 'fleetctl dashboard' in place of ssh -L";
@@ -43,6 +55,9 @@ public static class SafeDefaults
     /// <summary>Names the services whose clients the owner must think of before the ports close.</summary>
     public static string NameServicesWithPorts(RegistrySnapshot snapshot) =>
         Names(snapshot.Jobs.Values.Where(job => job.Requirements.Service.EndpointPort is not null).Select(job => job.Service));
+
+    private static bool BecomesStrict(Job job) =>
+        job.Requirements.IsStrict && !UnitText.ReadRequirements(job.Name, UnitText.Read(job.Unit.Text)).IsStrict;
 
     private static bool HasBarePort(Job job) => job.Application.Container?.BarePorts.Any() == true;
 

@@ -23,7 +23,7 @@ internal sealed class AlertSite(HostNetwork network) : IAsyncDisposable
         unit() { name=$1; shift; printf '%s\n' [Service] "$@" >$name.service; }
         web() {
           unit $1 "ExecStart=/srv/busybox httpd -f -p \${PORT} -h /srv/$1" "Environment=VERSION=$RANDOM$RANDOM" StateDirectory=$1 \
-            [X-Fleet] Port=auto Check=/up AnnounceDelaySec=0 "MachineMetadata=$2=yes" "${@:3}"
+            [X-Fleet] Sticky=false Port=auto Check=/up AnnounceDelaySec=0 "MachineMetadata=$2=yes" "${@:3}"
         }
         """;
 

@@ -13,23 +13,24 @@ public sealed class DataTests
         printf '%s\n' [Container] Image=localhost/box Volume=data:/data StopTimeout=0 \
           'Exec=/busybox sh -c "echo run >>/data/starts; exec /busybox sleep 10000"' >db.container
         printf '%s\n' [Service] StateDirectory=notes 'ExecStart=/bin/sh -c "echo run >>/var/lib/notes/starts; exec sleep 10000"' \
-          [X-Fleet] Sticky=true >notes.service
+          >notes.service
         """;
 
     internal const string Deploy = "fleetctl deploy --wait 0s --app shop /app";
 
     [Fact]
-    public async Task Units_return_to_their_data_or_say_that_they_lack_it()
+    public async Task Deployed_units_return_to_their_data_or_wait_for_it()
     {
         await using var network = await HostNetwork.StartAsync();
         string[] binds = EngineSetup.FindBinds();
         var hosts = await Task.WhenAll(network.BootAsync(1, binds: binds), network.BootAsync(2, binds: binds));
         var (member, worker) = (hosts[0], hosts[1]);
         await Task.WhenAll(hosts.Select(host => host.ShellAsync("coreutil --install /usr/bin && systemctl start docker")));
-        await member.ShellAsync($"{Files}\nsed -i s/Sticky=true/Sticky=strict/ notes.service; coreutil setup");
+        await member.ShellAsync($"{Files}\ncoreutil setup");
         await worker.ShellAsync((await SetupTests.InviteAsync(member, 1, "--worker"))[0]);
         await member.ShellAsync($"fleetctl drain 10.0.0.1 && {Deploy} && fleetctl undrain 10.0.0.1");
         await UntilListedAsync(member, "state:notes 10.0.0.2 current 4", "volume:shop-data 10.0.0.2 current 4");
+        await worker.UntilAsync("systemctl cat shop-notes | grep '^ExecStartPre=.* data-task '");
 
         foreach (string unit in (string[])["shop-db", "shop-notes"])
         {
@@ -43,9 +44,9 @@ public sealed class DataTests
 
         await member.ShellAsync("fleetctl drain 10.0.0.2 && fleetctl unload shop-db shop-notes");
         Assert.Contains("waits for its data", await FailAsync("fleetctl start shop-notes"), StringComparison.Ordinal);
-        Assert.Contains("starts empty", await member.ShellAsync("fleetctl start shop-db 2>&1"), StringComparison.Ordinal);
-        await UntilListedAsync(member, "volume:shop-data 10.0.0.1 begun-empty 4");
-        await member.UntilAsync("fleetctl status | grep 'started empty'");
+        Assert.Contains("waits for its data", await FailAsync("fleetctl start shop-db"), StringComparison.Ordinal);
+        await member.ShellAsync("fleetctl data use --empty shop-db");
+        await UntilListedAsync(member, "volume:shop-data 10.0.0.1 current 4");
 
         await member.ShellAsync("fleetctl undrain 10.0.0.2 && fleetctl data use --app shop db 10.0.0.2");
         await UntilListedAsync(

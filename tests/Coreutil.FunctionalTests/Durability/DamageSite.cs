@@ -18,7 +18,7 @@ internal sealed partial class DamageSite(FaultyNetwork faults) : IAsyncDisposabl
         printf '%s\n' [Service] StateDirectory=disk/db Restart=always \
           "ExecStart=/bin/sh -c 'echo db \$\$(cat /var/lib/disk/db/rows) >>/var/log/starts; exec sleep 1000'" \
           [X-Fleet] Backup=vault $onVictim >site/db.service
-        printf '%s\n' [Service] StateDirectory=@APP@ 'ExecStart=/bin/sleep 1000' [X-Fleet] $onVictim >preview/draft.service
+        printf '%s\n' [Service] StateDirectory=@APP@ 'ExecStart=/bin/sleep 1000' [X-Fleet] Sticky=false $onVictim >preview/draft.service
         printf '%s\n' [Container] Image=localhost/box 'Exec=/busybox sleep 1000' Network=none StopTimeout=0 \
           [X-Fleet] $onVictim >site/box.container
         tar -C /image -c . | docker import - localhost/box

@@ -13,7 +13,7 @@ public sealed class SingleDatabaseTests
         await site.FormClusterAsync();
         await site.FollowAsync("Connect your program");
         await site.First.TypeAsync("""
-            mkdir pg && sed 's/^Sticky=strict/Backup=vault/' examples/shop/db.service >pg/db.service
+            mkdir pg && sed '/X-Fleet/a Backup=vault' examples/shop/db.service >pg/db.service
             echo 'host all all samenet trust' >pg/pg_hba.conf
             fleetctl deploy --app pg --set DB_PORT=5433 pg
             fleetctl exec pg-db psql -h localhost -p 5433 -c 'CREATE ROLE app LOGIN' -c 'CREATE DATABASE app OWNER app'

@@ -13,8 +13,8 @@ public sealed class PreviewTests
         tar -C /image -c . | docker import -c 'VOLUME /own' - box
         box() { printf '%s\n' [Container] Image=localhost/box StopTimeout=0 "$@"; }
         box 'Exec=/busybox httpd -f -p 80' Volume=web:/web Volume=/srv:/files:ro \
-          [X-Fleet] Port=80 Route=https://@APP@.example.com MachineMetadata=role=member Sticky=strict >web.container
-        box 'Exec=/busybox sleep 9999' Volume=db:/db [X-Fleet] MachineMetadata=role=worker Sticky=strict >db.container
+          [X-Fleet] Port=80 Route=https://@APP@.example.com MachineMetadata=role=member >web.container
+        box 'Exec=/busybox sleep 9999' Volume=db:/db [X-Fleet] MachineMetadata=role=worker >db.container
         box 'Exec=/busybox touch /own/ran /web/ran' Volume=web:/web [X-Fleet] Once=true MachineOf=web.service >job.container
         printf '%s\n' [Service] DynamicUser=yes StateDirectory=@APP@/state CacheDirectory=@APP@ \
           'ExecStart=/bin/sh -c "ln -sf /srv $STATE_DIRECTORY/ && exec sleep 9999"' [X-Fleet] MachineMetadata=role=worker >plain.service

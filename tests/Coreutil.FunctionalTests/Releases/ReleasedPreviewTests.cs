@@ -28,7 +28,7 @@ public sealed class ReleasedPreviewTests
         await host.UntilAsync("fleetctl apps | grep -E 'pr-1\\s+running' && fleetctl status | grep standby");
         await CompareAsync(data, "apps", host, "fleetctl apps -o json");
         await CompareAsync(data, "history", host, "fleetctl history --app pr-1 -o json");
-        await CompareAsync(data, "copies", host, "fleetctl data list -o json");
+        await CompareCopiesAsync(data, host);
         await CompareAsync(data, "status", host, "fleetctl status -o json", part: "units");
         Assert.Equal("in its own volume\n", await host.UntilAsync("docker cp systemd-pr-1-box:/own/note - | tar -xO | grep ."));
         Assert.Equal("in the directory\n", await host.ShellAsync("cat /var/lib/pr-1/note"));
@@ -55,6 +55,10 @@ public sealed class ReleasedPreviewTests
             """);
 
         await UntilServedAsync(host, "instance 2");
+
+        // The restored machine counts as one with a new disk, so a strict unit waits until a user confirms its files.
+        await host.UntilAsync("fleetctl why pr-1-box | grep 'waits for its data'");
+        await host.TypeAsync("fleetctl data use --force pr-1-box fixture");
         await host.UntilAsync("fleetctl apps | grep -E 'pr-1\\s+running.*suspended'");
     }
 
@@ -83,6 +87,15 @@ public sealed class ReleasedPreviewTests
         {
             await host.UntilAsync($"[ $(for visit in 1 2 3 4; do {visit}; done | grep -cx '{answer}') = 4 ]");
         }
+    }
+
+    /// <summary>The preview's service becomes strict at the upgrade, so its directory gains a record.</summary>
+    private static async Task CompareCopiesAsync(ReleasedData data, NspawnHost host)
+    {
+        const string Command = "fleetctl data list -o json";
+        var today = JsonNode.Parse(await host.ShellAsync(Command))!.AsArray();
+        Assert.Equal(1, today.RemoveAll(copy => $"{copy!["data"]} {copy["state"]}" == "state:pr-1 current"));
+        ReleasedJson.AssertKept(Command, JsonNode.Parse(File.ReadAllText(data["preview/answers/copies"])), today);
     }
 
     private static async Task CompareAsync(ReleasedData data, string answer, NspawnHost host, string command, string? part = null)

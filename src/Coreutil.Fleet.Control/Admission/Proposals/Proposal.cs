@@ -39,7 +39,7 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
     /// <summary>Returns the preview that has the unit after the command, or null.</summary>
     internal Preview? FindPreviewOf(Job job) => App is not null && job.App == App ? Preview : Before.FindPreviewOf(job);
 
-    /// <summary>Returns a unit as a command outside a deployment leaves it. A new instance has the application of its template.</summary>
+    /// <summary>Returns a unit as a command outside a deployment leaves it. A new instance is deployed if its template is.</summary>
     /// <param name="target">Null: the command sets no desired state.</param>
     internal static Job UnitOf(string name, StoredUnit file, TargetState? target, RegistrySnapshot snapshot)
     {
@@ -48,8 +48,9 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
             return present.With(file) with { TargetState = target ?? present.TargetState };
         }
 
-        string? app = snapshot.Jobs.GetValueOrDefault(Instance.ServiceOf(name))?.App;
-        return Job.Planned(name, file, target ?? TargetState.Inactive) with { App = app };
+        var template = snapshot.Jobs.GetValueOrDefault(Instance.ServiceOf(name));
+        var planned = Job.Planned(name, file, target ?? TargetState.Inactive);
+        return planned with { App = template?.App, IsDeployed = template?.IsDeployed == true };
     }
 }
 

@@ -133,7 +133,7 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
             if (file is not null && (present is not { IsExtra: true } || files.ContainsKey(name)))
             {
                 var job = present?.With(file) ?? Job.Planned(name, file, TargetState.Launched);
-                covered.Add(job with { App = app });
+                covered.Add(job with { App = app, IsDeployed = true });
             }
         }
 

@@ -73,7 +73,7 @@ internal sealed record InstancePlan(Dictionary<string, StoredUnit> Files, List<s
 
     /// <summary>Returns the destroyed instances that a new cluster would get, and that a file names in <c>MachineOf=</c>.</summary>
     private IEnumerable<string> FindMissingPeers(string template, int count, ClusterState state) => Files
-        .Where(file => !UnitName.IsTemplate(file.Key) && file.Value.Text.Contains(UnitName.Prefix(template), StringComparison.Ordinal))
+        .Where(file => file.Value.Text.Contains(UnitName.Prefix(template), StringComparison.Ordinal))
         .SelectMany(file => Job.Planned(file.Key, file.Value, TargetState.Launched).Requirements.Peers)
         .Where(peer => UnitName.Template(peer) == template && !state.Jobs.ContainsKey(peer))
         .Where(peer => InstanceNumber.Of(peer) is { } number && number >= 1 && number <= count)

@@ -1,7 +1,9 @@
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Deployments.Planning;
@@ -31,11 +33,12 @@ internal static class Pruning
         IEnumerable<string> unwanted, IEnumerable<string> succeeded, IReadOnlyDictionary<string, Job> planned)
     {
         var leaving = unwanted.ToHashSet(StringComparer.Ordinal);
-        var kept = leaving.Except(succeeded).Where(name => planned[name].Requirements.IsSticky)
+        var remaining = planned.Values.Where(job => !leaving.Contains(job.Name));
+        var kept = leaving.Except(succeeded).Where(name => planned[name].Requirements.IsSticky && !OnlyServes(planned[name], remaining))
             .Select(name => OperationStep.Skip(
                 name, $"it has {planned[name].Requirements.StickySetting}: only 'fleetctl destroy' removes it")).ToList();
         leaving.ExceptWith(kept.Select(step => step.Unit));
-        var staying = new Queue<Job>(planned.Values.Where(job => !leaving.Contains(job.Name)));
+        var staying = new Queue<Job>(remaining);
 
         // Connect= needs no leaving unit if a staying one answers under the same name.
         var served = staying.Where(job => job.Requirements.Service.EndpointPort is not null).Select(job => UnitName.Prefix(job.Name))
@@ -59,6 +62,11 @@ internal static class Pruning
         bool isIdle = job.IsStopped || (job.TargetState == TargetState.Inactive && !UnitName.IsTemplate(job.Name));
         return new(job.Name, job.Unit.Hash, CanReturn: !isIdle && !job.RunsOnce) { WasLoaded = job.TargetState == TargetState.Loaded };
     }
+
+    /// <summary>True for a command, such as a migration, that is sticky only by data which a remaining service keeps.</summary>
+    private static bool OnlyServes(Job job, IEnumerable<Job> remaining) =>
+        job.Requirements is { IsOneTime: true, StatedStickiness: null, Application.HasBackupLine: false }
+        && OtherCopies.Covers(remaining.Where(other => DataView.RoleOf(other) == DataRole.Owner), job);
 
     private static IEnumerable<string> NeedsOf(Job job) =>
         Dependency.UnitsOf(job, DependencyKinds.Tie | DependencyKinds.Trigger).Append(job.Service);

@@ -179,5 +179,5 @@ internal static class Renames
     private static bool IsService(Job job) => job is { IsGlobal: false, Requirements.IsOneTime: false };
 
     private static HashSet<DataPlace> DataOf(Job job) =>
-        [.. job.Requirements.Data.Where(data => data.IsWritable && !data.IsLink && data.Place.IsLasting).Select(data => data.Place)];
+        [.. job.Requirements.Data.Where(data => data.IsWritten).Select(data => data.Place)];
 }

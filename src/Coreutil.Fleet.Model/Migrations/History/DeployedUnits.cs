@@ -13,6 +13,13 @@ public static class DeployedUnits
     public static Deployment[] FindUnread(RegistrySnapshot snapshot) =>
         [.. snapshot.Deployments.Values.Where(one => one is { HasMarkedUnits: false, Progress.IsOver: true, Plan.MarksUnits: true })];
 
+    /// <summary>Returns the registry as it will be when an engine has written the marks.</summary>
+    public static RegistrySnapshot Foresee(RegistrySnapshot snapshot)
+    {
+        var marked = FindUnmarked(FindUnread(snapshot), snapshot).Select(name => snapshot.Jobs[name] with { IsDeployed = true });
+        return snapshot with { Jobs = snapshot.Jobs.SetItems(marked.ToDictionary(job => job.Name)) };
+    }
+
     /// <summary>Returns the units of these deployments that lack the mark.</summary>
     public static IEnumerable<string> FindUnmarked(IEnumerable<Deployment> deployments, RegistrySnapshot snapshot) =>
         deployments.SelectMany(one => one.Plan.FindUnmarked(snapshot.Jobs.Values)).Distinct();

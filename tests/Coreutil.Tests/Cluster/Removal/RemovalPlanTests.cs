@@ -15,7 +15,7 @@ public sealed class RemovalPlanTests
     private static readonly DataUse _strict = new("w", "db.service", DataStanding.Current, DataRole.Owner, default, IsStrict: true);
 
     [Theory]
-    [InlineData(false, HostState.Present, "^refused: .*Sticky=strict")]
+    [InlineData(false, HostState.Present, "^refused: .*which a strict unit needs")]
     [InlineData(true, HostState.Present, "^warning: .*the current copy")]
     [InlineData(false, HostState.Leaving, "^warning: .*the current copy")]
     public void Strict_data_needs_force_until_the_removal_has_begun(bool isForced, HostState state, string result) =>

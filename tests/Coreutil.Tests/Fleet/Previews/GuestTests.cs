@@ -361,7 +361,7 @@ public sealed class GuestTests : IDisposable
     [Fact]
     public void A_preview_keeps_no_service_of_production_from_being_pruned()
     {
-        StartProduction();
+        _fleet.Type(_fleet.Deploy("shop", ("db", Text("db", "Port=5432")), ("web", Text("v1"))));
         _fleet.Type($"{Preview(Text("v9", "Connect=shop-db:15432"))} --share shop-db");
 
         _fleet.Type(_fleet.Deploy("shop", ("web", Text("v2"))));

@@ -21,7 +21,8 @@ public sealed class FenceRuleTests
 
     [Theory]
     [InlineData("", true, true)]
-    [InlineData("[Service]\nStateDirectory=a", true, true)]
+    [InlineData("Sticky=false\n[Service]\nStateDirectory=a", true, true)]
+    [InlineData("[Service]\nStateDirectory=a", false, false)]
     [InlineData("MachineMetadata=name=m1 name=m2", true, true)]
     [InlineData("Port=80\nSurge=false", true, true)]
     [InlineData("Port=80", false, true)]

@@ -97,7 +97,7 @@ public sealed class ComposeProjectTests : IDisposable
             """);
 
         Assert.EndsWith("Once=true\nSticky=true\n", Read(plan, "init.container"), StringComparison.Ordinal);
-        Assert.Contains("MachineOf=init.service\nSticky=strict\n", Read(plan, "db.container"), StringComparison.Ordinal);
+        Assert.Contains("MachineOf=init.service\nImageVolumes=keep\n", Read(plan, "db.container"), StringComparison.Ordinal);
     }
 
     [Fact]

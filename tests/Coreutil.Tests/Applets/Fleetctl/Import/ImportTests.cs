@@ -56,7 +56,7 @@ public sealed class ImportTests : IDisposable
         Assert.Equal(
             "[Container]\nImage=docker.io/postgres:17\nPull=missing\nNetwork=default-net\nNetworkAlias=sql\nVolume=data:/data\n"
             + "Environment=POSTGRES_DB=shop\n\n[Service]\nRestart=always\n\n[X-Fleet]\nCredentialEnvironmentFile=@APP@-db.env\n"
-            + "Sticky=strict\nImageVolumes=keep\n",
+            + "ImageVolumes=keep\n",
             Read("db.container"));
         Assert.Equal(
             "[Unit]\nAfter=db.service\n\n[Container]\nImage=localhost/shop-web\nExec=migrate\n\n"
@@ -86,14 +86,14 @@ public sealed class ImportTests : IDisposable
     [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`[ -e $$F ]`]}", "HealthCmd=[\"/bin/sh\", \"-c\", \"[ -e $$F ]\"]")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/conf`,`target`:`/c`,`read_only`:true}]", "Volume=../conf:/c:ro")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/conf/site`,`target`:`/c`}]", "Volume=../conf/site:/c:ro")]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`}]", "Volume=dir-new:/c", true)]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`}]", "Volume=/srv:/c", true)]
-    [InlineData("`volumes`:[{`type`:`volume`,`target`:`/c`}]", "Volume=web-c:/c", true)]
-    [InlineData("`volumes`:[{`type`:`volume`,`source`:`v1`,`target`:`/c`,`volume`:{`nocopy`:true}}]", "Volume=v1:/c:nocopy", true)]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`,`bind`:{`create_host_path`:false}}]", "Volume=/srv:/c", true)]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`~/new`,`target`:`/c`}]", "Volume=dir-new:/c")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`}]", "Volume=/srv:/c")]
+    [InlineData("`volumes`:[{`type`:`volume`,`target`:`/c`}]", "Volume=web-c:/c")]
+    [InlineData("`volumes`:[{`type`:`volume`,`source`:`v1`,`target`:`/c`,`volume`:{`nocopy`:true}}]", "Volume=v1:/c:nocopy")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`,`bind`:{`create_host_path`:false}}]", "Volume=/srv:/c")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv`,`target`:`/c`,`read_only`:true,`bind`:{}}]", "Volume=/srv:/c:ro")]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/run/a.sock`,`target`:`/c`,`bind`:{}}]", "Volume=/run/a.sock:/c", true)]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv/a b`,`target`:`/c`,`bind`:{}}]", "Volume=/srv/a b:/c", true)]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/run/a.sock`,`target`:`/c`,`bind`:{}}]", "Volume=/run/a.sock:/c")]
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/srv/a b`,`target`:`/c`,`bind`:{}}]", "Volume=/srv/a b:/c")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`~`,`target`:`/c`,`read_only`:true}]", "Volume=../:/c:ro")]
     [InlineData("`volumes`:[{`type`:`tmpfs`,`target`:`/c`,`read_only`:true}]", "Tmpfs=/c:ro")]
     [InlineData("`volumes`:[{`type`:`tmpfs`,`target`:`/c`,`tmpfs`:{`size`:`4096`,`mode`:1023}}]", "Tmpfs=/c:size=4096,mode=01777")]
@@ -136,13 +136,13 @@ public sealed class ImportTests : IDisposable
     [InlineData("`healthcheck`:{`test`:[`CMD-SHELL`,`a\\\\.b`]}", "HealthCmd=[\"/bin/sh\", \"-c\", \"a\\\\.b\"]")]
     [InlineData("`volumes`:[{`type`:`volume`,`source`:`v1`,`target`:`/c`,`read_only`:true,`consistency`:`cached`}]", "Volume=v1:/c:ro")]
     [InlineData("`volumes`:[{`type`:`bind`,`source`:`/a`,`target`:`/c`,`read_only`:true,`bind`:{`selinux`:`z`}}]", "Volume=/a:/c:ro,z")]
-    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/dev`,`target`:`/c`,`bind`:{`propagation`:`slave`}}]", "Volume=/dev:/c:slave", true)]
-    public async Task A_key_becomes_its_setting(string keys, string lines, bool hasData = false)
+    [InlineData("`volumes`:[{`type`:`bind`,`source`:`/dev`,`target`:`/c`,`bind`:{`propagation`:`slave`}}]", "Volume=/dev:/c:slave")]
+    public async Task A_key_becomes_its_setting(string keys, string lines)
     {
         await ImportAsync(Web(keys));
 
-        string fleet = $"\n[X-Fleet]\n{(hasData ? "Sticky=strict\n" : "")}ImageVolumes=keep\n";
-        Assert.Equal($"[Container]\nImage=example.com/app\n{lines}\n\n[Service]\nRestart=always\n{fleet}", Read("web.container"));
+        const string Fleet = "\n[X-Fleet]\nImageVolumes=keep\n";
+        Assert.Equal($"[Container]\nImage=example.com/app\n{lines}\n\n[Service]\nRestart=always\n{Fleet}", Read("web.container"));
     }
 
     [Theory]

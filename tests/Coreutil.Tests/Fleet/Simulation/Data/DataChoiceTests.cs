@@ -28,16 +28,15 @@ public sealed class DataChoiceTests : IDisposable
     }
 
     [Fact]
-    public void A_deployment_warns_of_an_empty_start_and_of_an_older_copy()
+    public void A_start_warns_of_an_empty_start_and_of_an_older_copy()
     {
-        string deploy = $"deploy {_fleet.Write("db.service", Service("Sticky=true"))}";
-        _fleet.TypeOnSecond(deploy);
+        string start = $"start {_fleet.Write("db.service", Service("Sticky=true"))}";
+        _fleet.TypeOnSecond(start);
 
-        Says("db.service starts empty on m1", _fleet.Type("destroy db", "drain m2", $"{deploy} --dry-run"));
-        Says("db.service starts empty on m1", _fleet.Type(deploy));
+        Assert.Matches("db.service start(s|ed) empty on m1", _fleet.Type("destroy db", "drain m2", start));
         _fleet.Type("data use --empty db");
         Assert.Equal("state:db/m1/current state:db/m2/older", _fleet.Copies());
-        Says("db.service starts on an older copy on m2", _fleet.Type("destroy db", "undrain m2", "drain m1 m3", deploy));
+        Assert.Matches("db.service start(s|ed) on an older copy on m2", _fleet.Type("destroy db", "undrain m2", "drain m1 m3", start));
     }
 
     [Fact]

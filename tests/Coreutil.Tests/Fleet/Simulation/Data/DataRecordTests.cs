@@ -164,6 +164,19 @@ public sealed class DataRecordTests : IDisposable
     }
 
     [Fact]
+    public void A_deployed_unit_waits_also_if_only_its_fleetd_finds_a_new_disk()
+    {
+        _fleet.TypeOnSecond($"deploy {_fleet.Write("db.service", Service(""))}");
+
+        _fleet.Do(_fleet.Machines[1].Kill);
+        _fleet.Machines[1].Disk = "second";
+        _fleet.Do(_fleet.Machines[1].Start);
+        _fleet.Pass(60);
+
+        Says("waits for its data state:db on a former disk of m2", _fleet.Why("db"));
+    }
+
+    [Fact]
     public void The_status_reports_a_start_on_a_new_disk_and_the_old_disk_brings_its_copy_back()
     {
         RebootSecondWith(disk: null);

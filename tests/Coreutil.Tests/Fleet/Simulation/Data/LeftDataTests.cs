@@ -28,14 +28,12 @@ public sealed class LeftDataTests : IDisposable
         string Strict(string names) => _fleet.Write("db.service", Service("Sticky=strict", names));
     }
 
-    [Theory]
-    [InlineData("status")]
-    [InlineData("destroy db")]
-    public void Another_volume_is_named_as_an_empty_start(string between)
+    [Fact]
+    public void Another_volume_is_refused_as_an_empty_start()
     {
-        _fleet.Type($"deploy {_fleet.Write("db.container", ContainerText("db", "data"))}", between);
+        _fleet.Type($"deploy {_fleet.Write("db.container", ContainerText("db", "data"))}");
 
-        Says("starts empty in Volume=dat ", _fleet.Type($"deploy {_fleet.Write("db.container", ContainerText("db", "dat"))}"));
+        _fleet.Fails($"deploy {_fleet.Write("db.container", ContainerText("db", "dat"))}", "would start empty in Volume=dat,");
     }
 
     [Fact]
@@ -83,7 +81,8 @@ public sealed class LeftDataTests : IDisposable
         Assert.DoesNotContain($"restart {kept}", output, StringComparison.Ordinal);
         Says($"'fleetctl restart {kept}.service'", _fleet.Type("data use --empty db"));
 
-        string Migrate(string name) => $"deploy {_fleet.Write($"{name}.service", Text("migrate", "Once=true", $"Type=oneshot\n{tie}"))}";
+        string Migrate(string name) =>
+            $"deploy {_fleet.Write($"{name}.service", Text("migrate", "Once=true\nSticky=false", $"Type=oneshot\n{tie}"))}";
     }
 
     [Theory]

@@ -1,5 +1,4 @@
 using Coreutil.Tests.Fleet.Simulation.Applications;
-using Coreutil.Tests.Fleet.Simulation.Reservations;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 
 namespace Coreutil.Tests.Fleet.Simulation.Data;
@@ -16,15 +15,15 @@ public sealed class RepeatedJobTests : IDisposable
     [Fact]
     public void The_plan_names_a_changed_job_that_would_start_empty()
     {
-        (string, string) database = ("db", Text("db", "Sticky=true", Directory));
-        _fleet.TypeOnSecond(_fleet.Deploy("shop", database, ("job", Text("fill", "Once=true", Directory))));
-        string next = _fleet.Deploy("shop", database, ("job", Text("fill", "Once=true", $"{Directory}Nice=1\n")));
+        _fleet.StartOn("m2", Text("db", "Sticky=true", Directory), "db");
+        _fleet.Type($"deploy {_fleet.Write("job.service", Text("fill", "Once=true\nSticky=false", Directory))}");
+        string next = $"deploy {_fleet.Write("job.service", Text("fill", "Once=true\nSticky=false", $"{Directory}Nice=1\n"))}";
         Assert.DoesNotContain("starts empty", _fleet.Type($"{next} --dry-run"), StringComparison.Ordinal);
 
-        _fleet.Type("unload shop-db");
+        _fleet.Type("unload db");
         _fleet.LoseSecond();
         _fleet.Type("forget-machine m2");
 
-        _fleet.Type($"{next} --dry-run").Says("WARNING: shop-job.service starts empty on ");
+        _fleet.Type($"{next} --dry-run").Says("job.service starts empty on ");
     }
 }

@@ -64,16 +64,14 @@ public sealed class StrictDataTests : IDisposable
         Assert.Equal(("shop-db/m1/db", "volume:shop-data/m1/current volume:shop-data/m2/older"), (_fleet.Running, _fleet.Copies()));
     }
 
-    [Theory]
-    [InlineData("Sticky=true")]
-    [InlineData("")]
-    public void A_deployment_that_ends_the_wait_warns_before_its_first_step(string demands)
+    [Fact]
+    public void A_deployment_that_ends_the_wait_says_so_before_its_first_step()
     {
         _fleet.StartOn("m2", Service("Sticky=strict"), "db");
         _fleet.Type("drain m2", "unload db");
         _fleet.Fails("start db", "waits for its data");
 
-        Says("db.service starts empty on", _fleet.Type($"deploy --dry-run {_fleet.Write("db.service", Service(demands))}"));
+        Says("db.service starts empty on", _fleet.Type($"deploy --dry-run {_fleet.Write("db.service", Service("Sticky=false"))}"));
     }
 
     [Fact]

@@ -32,7 +32,7 @@ public sealed class RealPlacementTests : IDisposable
         _fleet.Pass(150);
         Assert.Equal(3, _fleet.Running.Split(' ').Length);
         _fleet.Type("scale a-web 1");
-        Assert.Empty(DataForecast.Of(ClusterState.Of(_fleet.Registry)));
+        Assert.Equal("a-db.service", Assert.Single(DataForecast.Of(ClusterState.Of(_fleet.Registry))).Unit);
     }
 
     [Theory]
@@ -41,7 +41,7 @@ public sealed class RealPlacementTests : IDisposable
     public void Commands_around_a_sticky_directory_stay_with_it(string demands, string settings)
     {
         _fleet.Release(_database);
-        _fleet.Release(_database, ("web@", Text("dump", $"Instances=3\n{demands}", $"{settings}StateDirectory=a\n")));
+        _fleet.Release(_database, ("web@", Text("dump", $"Instances=3\nSticky=false\n{demands}", $"{settings}StateDirectory=a\n")));
 
         Assert.Equal(["m2", "m2", "m2"], WebMachines());
     }
@@ -69,9 +69,10 @@ public sealed class RealPlacementTests : IDisposable
     [Fact]
     public void A_unit_that_is_with_the_data_stays_and_says_why()
     {
-        var job = ("dump", Text("dump", "Once=true", "Type=oneshot\nStateDirectory=a\n"));
+        var job = ("dump", Text("dump", "Once=true\nSticky=false", "Type=oneshot\nStateDirectory=a\n"));
+        var archive = ("tar", Text("tar", "Sticky=false", "StateDirectory=a\n"));
         _fleet.Release(_database);
-        string text = _fleet.Release(_database, Web(1, "a"), job, ("tar", Text("tar", "", "StateDirectory=a\n")), ("tar.timer", Timer));
+        string text = _fleet.Release(_database, Web(1, "a"), job, archive, ("tar.timer", Timer));
         Array.ForEach(["it is a single service", "it is a command", "a timer, socket or path starts it"], text.Says);
         Assert.All(_fleet.Registry.Jobs.Values, unit => Assert.Equal("m2", unit.TargetMachine ?? "m2"));
 
@@ -83,16 +84,23 @@ public sealed class RealPlacementTests : IDisposable
         _fleet.Why("a-web@1").Says("it has been with that data so far");
     }
 
-    [Fact]
-    public void The_records_of_0_5_0_move_nothing_and_raise_no_alert()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_records_of_0_5_0_move_nothing_and_raise_no_alert(bool isDeployed)
     {
-        _fleet.Release(_database, Web(3, "a"));
+        string[] instances = ["web@1.service", "web@2.service", "web@3.service"];
+        _fleet.Start(_database.Item2, "db");
+        _fleet.Start(Text("web", "", "StateDirectory=a\n"), instances);
         var record = _fleet.Registry.Data.Find(DataPlace.Parse("state:a"))!;
         var older = record.Uses.Select(
             use => use with { IsSpread = false, Standing = use.Machine == "m2" ? DataStanding.Current : DataStanding.BegunEmpty });
 
+        _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Kill()));
         _fleet.Do(cancel => _fleet.User.ChangeDataAsync(new(record.Place, record, record with { Uses = [.. older] }), cancel));
-        Data.DataFleet.RestartAll(_fleet);
+        _fleet.Do(cancel => _fleet.User.MarkDeployedAsync(isDeployed ? instances : [], cancel));
+        _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Start()));
+        _fleet.Pass(40);
 
         Assert.Empty(_fleet.Stops);
         Assert.Empty(DataForecast.Of(ClusterState.Of(_fleet.Registry)));
@@ -103,8 +111,8 @@ public sealed class RealPlacementTests : IDisposable
     [InlineData(false, "m1")]
     public void A_unit_stays_on_a_copy_that_had_files_before_its_first_start(bool isCopiedFirst, string machine)
     {
-        string deploy = _fleet.Deploy("a", ("db", Text("db", "Sticky=true", "StateDirectory=db\n")));
-        Data.DataFleet.Type(_fleet, deploy, "drain m1", "unload a-db");
+        string start = $"start {_fleet.Write("a-db.service", Text("db", "Sticky=true", "StateDirectory=db\n"))}";
+        Data.DataFleet.Type(_fleet, start, "drain m1", "unload a-db");
         if (isCopiedFirst)
         {
             _fleet.Vault.Disks[("m2", "/var/lib/db")] = 1;
@@ -116,27 +124,31 @@ public sealed class RealPlacementTests : IDisposable
 
         foreach (bool awaitsStop in (bool[])[false, true])
         {
-            Assert.Equal(0, _fleet.Fleetctl("destroy --app a").Exit);
+            Assert.Equal(0, _fleet.Fleetctl("destroy a-db").Exit);
             _fleet.Until(() => !awaitsStop || !_fleet.Registry.States.Any());
 
-            _fleet.Type(deploy).Says("has two copies");
+            _fleet.Type(start).Says("has two copies");
             Assert.Equal(machine, _fleet.MachineOf("a-db").Id);
         }
     }
 
     [Theory]
-    [InlineData("Sticky=true\nInstances=4", 0)]
-    [InlineData("Sticky=true\nInstances=3\nPort=auto", 0)]
-    [InlineData("Sticky=strict\nInstances=4", 1)]
-    public void Instances_may_name_one_directory_unless_they_are_strict(string demands, int code) =>
-        _fleet.Expect(code, _fleet.Deploy("a", ("web@", Text("web", demands, "StateDirectory=up\n")))).Says("shares StateDirectory=up");
+    [InlineData("Instances=4", 1)]
+    [InlineData("Instances=3\nPort=auto", 1)]
+    [InlineData("Sticky=false\nInstances=4\nPort=auto", 0)]
+    public void Instances_may_name_one_directory_unless_they_are_strict(string demands, int code)
+    {
+        string text = _fleet.Expect(code, _fleet.Deploy("a", ("web@", Text("web", demands, "StateDirectory=up\n"))));
+
+        Assert.Equal(code == 1, text.Contains("shares StateDirectory=up", StringComparison.Ordinal));
+    }
 
     [Theory]
-    [InlineData("true", 0)]
-    [InlineData("strict", 1)]
-    public void A_global_unit_may_name_the_directory_of_an_application(string stickiness, int code)
+    [InlineData("Sticky=false", 0)]
+    [InlineData("", 1)]
+    public void A_global_unit_may_name_the_directory_of_an_application_unless_that_is_strict(string demands, int code)
     {
-        _fleet.Release(("db", Text("db", $"Sticky={stickiness}", "StateDirectory=db\n")));
+        _fleet.Release(("db", Text("db", demands, "StateDirectory=db\n")));
 
         _fleet.Expect(code, $"deploy {_fleet.Files(("logs", Text("logs", "Global=true", "StateDirectory=db\n")))}").Says("is in use by");
     }
@@ -222,7 +234,8 @@ public sealed class RealPlacementTests : IDisposable
         _fleet.Type("drain m1").Says("Note: http://a.test is down while m1 is off: it needs a-web.service");
     }
 
-    private static (string, string) Web(int count, string home) => ("web@", Text("web", $"Instances={count}", $"StateDirectory={home}\n"));
+    private static (string, string) Web(int count, string home) =>
+        ("web@", Text("web", $"Instances={count}\nSticky=false", $"StateDirectory={home}\n"));
 
     private IEnumerable<string> WebMachines() =>
         _fleet.Registry.Jobs.Values.Where(job => job.Service == "a-web@.service").Select(job => job.TargetMachine).OfType<string>().Order();

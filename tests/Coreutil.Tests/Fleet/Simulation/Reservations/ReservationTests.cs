@@ -223,9 +223,8 @@ public sealed class ReservationTests : IDisposable
     public void No_warning_advises_a_copy_that_one_of_its_units_cannot_reach()
     {
         const string Directory = "StateDirectory=db\n";
-        var database = ("db", Text("db", "Sticky=true", Directory));
-        _fleet.Release(database);
-        _fleet.Release(database, ("dump", Text("dump", "Once=true\nMachineID=m1", $"Type=oneshot\n{Directory}")));
+        _fleet.Start(Text("db", "Sticky=true", Directory), "a-db");
+        _fleet.Start(Text("dump", "Once=true\nMachineID=m1", $"Type=oneshot\n{Directory}"), "a-dump");
 
         string text = Data.DataFleet.Type(_fleet, "drain m1", "unload a-db", "start a-db", "status");
 

@@ -157,8 +157,7 @@ public sealed class SequenceTests : IDisposable
     [Fact]
     public void A_dump_joins_a_strict_database_that_has_a_second_copy_elsewhere()
     {
-        MakeSecondCopy();
-        Data.DataFleet.Type(_fleet, "unload shop-db", "start shop-db");
+        MakeSecondCopy("unload shop-db", "start shop-db");
 
         Type(Deploy(("db", Database(sticky: "strict"))));
         Type(Deploy(("db", Database(sticky: "strict")), ("dump", Text("dump", "Once=true", "Type=oneshot\nStateDirectory=db\n"))));
@@ -169,8 +168,8 @@ public sealed class SequenceTests : IDisposable
     [Fact]
     public void A_destroyed_database_does_not_come_back_beside_its_successor()
     {
-        Type(Deploy(("db@", Database("Instances=1"))), "destroy shop-db@1", "drain m1");
-        Type(Deploy(("pg", Database())), "undrain m1");
+        Type(Deploy(("db@", Database("Instances=1"))), "destroy shop-db@1");
+        Type(Deploy(("pg", Database())));
 
         _fleet.Expect(1, "start shop-db@1").Says("shares StateDirectory=db with shop-pg.service");
     }
@@ -375,9 +374,14 @@ public sealed class SequenceTests : IDisposable
 
     private string Deploy(params (string, string)[] files) => $"deploy --timeout 40s --app shop --prune {_fleet.Folder(files)}";
 
-    private void MakeSecondCopy()
+    /// <summary>A deployed unit is strict, so it can have begun a second copy only before, as under an earlier release.</summary>
+    private void MakeSecondCopy(params string[] then)
     {
-        Data.DataFleet.Type(_fleet, Deploy(("db", Database())), "drain m1", "unload shop-db", "start shop-db", "undrain m1");
+        string start = $"start {_fleet.Write("shop-db.service", Database())}";
+        Data.DataFleet.Type(_fleet, start, "drain m1", "unload shop-db", "start shop-db", "undrain m1");
+        Data.DataFleet.Type(_fleet, then);
+        _fleet.Do(cancel => _fleet.User.SetAppAsync(["shop-db.service"], "shop", cancel));
+        _fleet.Pass(3);
         Assert.Equal("state:db/m1/current state:db/m2/begun-empty", Data.DataFleet.Copies(_fleet));
     }
 
