@@ -1,3 +1,4 @@
+using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Admission.DataRules;
 using Coreutil.Fleet.Admission.Guests;
 using Coreutil.Fleet.Admission.Proposals;
@@ -52,12 +53,6 @@ public static class AdmissionRules
         (new ProgramPathRule(), ErrorCode.NoMachine),
     ];
 
-    // These rules of data warn of a violation that the cluster has already. The list takes no new line.
-    private static readonly Type[] _warningRules =
-    [
-        typeof(LiveDataRule), typeof(AppDataRule), typeof(FormerAppRule), typeof(SharedDataRule), typeof(SplitDataRule), typeof(BackupRule),
-    ];
-
     /// <summary>A violation that exists already refuses nothing, so that such a cluster can still be deployed and repaired.</summary>
     public static Verdict Judge(Proposal proposal)
     {
@@ -72,7 +67,8 @@ public static class AdmissionRules
             {
                 if (Refuses(violation, known, proposal))
                 {
-                    return new(violation.Text) { Unit = violation.Unit, Code = code };
+                    string text = violation.Weight == Weight.UnlessAbandoned ? DescribeAbandoned(after) : violation.Text;
+                    return new(text) { Unit = violation.Unit, Code = code };
                 }
 
                 tolerated.Add(violation);
@@ -80,8 +76,7 @@ public static class AdmissionRules
 
             foreach (var violation in tolerated.DistinctBy(one => one.Text).Take(rule.MostTexts))
             {
-                bool isWarning = violation.Weight == Weight.Warning || _warningRules.Contains(rule.GetType());
-                (isWarning ? warnings : notes).Add(violation.Text);
+                (violation.Weight == Weight.Warning ? warnings : notes).Add(violation.Text);
             }
         }
 
@@ -93,6 +88,19 @@ public static class AdmissionRules
         Weight.Always => true,
         Weight.IfNew => !known.Value.Contains(violation.Key),
         Weight.IfNewUnlessRollback => !proposal.IsRollback && !known.Value.Contains(violation.Key),
-        _ => false,
+        _ => LeavesData(violation, proposal),
     };
+
+    private static bool LeavesData(Violation violation, Proposal proposal) =>
+        violation.Weight == Weight.UnlessAbandoned && !proposal.IsRollback && !proposal.Abandons.Contains(violation.Key);
+
+    /// <summary>Names all such data at once, so that the options which it advises are enough.</summary>
+    private static string DescribeAbandoned(Outcome after)
+    {
+        Violation[] left = [.. _rules.SelectMany(row => row.Rule.Find(after)).Where(one => LeavesData(one, after.Proposal))];
+        string options = string.Join(' ', left.Select(one => ShellWord.Line("--abandon", [one.Key])).Distinct());
+        string step = after.Proposal.IsDeployment ? "add" : "deploy the file with";
+        var causes = left.Select(one => $"{one.Text}: {one.Advice}").Distinct();
+        return $"{string.Join('\n', causes)}\nTo go on without that data, which stays on its machine, {step} {options}";
+    }
 }

@@ -111,6 +111,9 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
     /// <summary>Adds to what the application shares on purpose.</summary>
     public string[]? Shares { get; init; }
 
+    /// <summary>The data that this deployment may leave behind, by the names that its refusal gives.</summary>
+    public string[]? Abandons { get; init; }
+
     /// <summary>Refuses an application that shares anything else with a permanent one, also if no file changes.</summary>
     public bool? IsIsolated { get; init; }
 

@@ -2,6 +2,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleetctl.Apps;
@@ -28,7 +29,7 @@ public sealed class MergedName
         where users.Count > 1
         select new MergedName(same.Key, users);
 
-    /// <summary>Warns if the cluster has both names as one already.</summary>
+    /// <summary>Prints a note if the cluster has both names as one already.</summary>
     /// <exception cref="FleetApiException">They would newly become one.</exception>
     public async Task CheckAsync(IFleetApi api, AppletContext context, CancellationToken cancel)
     {
@@ -39,7 +40,7 @@ public sealed class MergedName
             throw new FleetApiException($"{this}");
         }
 
-        await AdmissionCheck.WarnAsync(context, [$"{this}"]);
+        context.Error.Note($"{this}");
     }
 
     public override string ToString()

@@ -27,6 +27,8 @@ internal static class DeployCommand
         var values = new ValueOptions(command);
         var isAdopting = new Option<bool>("--adopt") { Description = "With --app: take over the units that run without it" };
         command.Add(isAdopting);
+        var abandons = new Option<string[]>("--abandon") { Description = "Data that the new files may leave behind. No file is deleted" };
+        command.Add(abandons);
         var pushesImages = new Option<bool>("--push-images") { Description = "Take all images from the local engine, and upload them" };
         command.Add(pushesImages);
         var isStrict = new StrictOption();
@@ -53,6 +55,7 @@ internal static class DeployCommand
 
             var request = release.Apply(options.Read(parsed), parsed) with { IsWhole = given.Any(Directory.Exists) };
             request = labels.Apply(request, parsed, given[0]);
+            request = request with { Abandons = parsed.GetValue(abandons) is [_, ..] names ? names : null };
             if (request.App is null && parsed.GetValue(isAdopting))
             {
                 throw new FleetApiException("--adopt needs --app");

@@ -130,14 +130,14 @@ internal static class RunCommand
         var ofUnit = XFleetRequirements.Read(name, file);
         if (ofUnit.Application.KeepsImageVolumes)
         {
-            context.Error.WriteLine(
-                $"WARNING: {nameOfRun} gets none of the volumes that {name} has by ImageVolumes=keep: for those, use 'fleetctl exec'");
+            context.Error.Note(
+                $"{nameOfRun} gets none of the volumes that {name} has by ImageVolumes=keep: for those, use 'fleetctl exec'");
         }
 
         foreach (var data in ofUnit.Data.Except(requirements.Data))
         {
-            context.Error.WriteLine(
-                $"WARNING: {nameOfRun} starts empty, without {data}, because a run has its own name: write %p in place of %n or %N");
+            context.Error.Note(
+                $"{nameOfRun} starts empty, without {data}, because a run has its own name: write %p in place of %n or %N");
         }
 
         var start = new AdmissionRequest { Units = [nameOfRun], Files = [new(nameOfRun, job.Serialise())], DesiredState = "launched" };

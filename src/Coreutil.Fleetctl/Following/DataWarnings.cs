@@ -1,6 +1,7 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Following;
 
@@ -9,7 +10,7 @@ internal sealed class DataWarnings(IFleetApi api, AppletContext context)
 {
     private readonly HashSet<string> _told = new(StringComparer.Ordinal);
 
-    /// <summary>The warnings that the command has printed already.</summary>
+    /// <summary>The lines that the command has printed already.</summary>
     public string[] Known { get; init; } = [];
 
     /// <summary>Returns the units that do not start, because they wait for their data.</summary>
@@ -43,7 +44,7 @@ internal sealed class DataWarnings(IFleetApi api, AppletContext context)
             string left = string.Join(" and ", named.Where(data => data.IsWritten));
             if (left.Length > 0)
             {
-                context.Error.WriteLine($"WARNING: {name} leaves its data in {left} on {from}: it is not sticky");
+                context.Error.Note($"{name} leaves its data in {left} on {from}: it is not sticky");
             }
         }
     }

@@ -257,7 +257,8 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
     private async Task TellDataAsync(Deployment deployment, DeployRequest? request, CancellationToken cancel)
     {
         var units = deployment.Plan.Steps.Select(step => step.Unit).Concat(request?.Files.Select(file => file.Name) ?? []);
-        await new DataWarnings(api, context) { Known = deployment.Warnings ?? [] }.TellAsync(units, cancel);
+        string[] known = [.. deployment.Warnings ?? [], .. deployment.AdmissionNotes ?? []];
+        await new DataWarnings(api, context) { Known = known }.TellAsync(units, cancel);
     }
 
     private async Task TellCauseAsync(OperationReason reason, Func<CancellationToken, Task<string>> read, CancellationToken cancel)

@@ -131,7 +131,7 @@ internal sealed class DataCheck
     {
         if (step.Order.Verb is "start" or "load" && step.Output.Has("each instance has its own copy"))
         {
-            _split.UnionWith(_newest.Keys.Where(data => step.Output.Has($"={Path.GetFileName(data)}: for that data")));
+            _split.UnionWith(_newest.Keys.Where(data => step.Output.Has($"={Path.GetFileName(data)}\n")));
         }
 
         // docs/reference/admission.md: the instances of a template that is not strict may name one directory.

@@ -163,7 +163,7 @@ internal sealed class RandomUser
         bool losesMachine = Sight.Off is null && Session.Held is null && _random.Chance(4);
         var victim = (_cluster.Machines[_random.Next(1, 3)], TimeSpan.FromSeconds(_random.Next(1, 10)));
         var order = UserOrders.Deploy(app, $"{options} {_orders.Maybe(12, "--surge")}");
-        var step = await Session.RunAsync(order, losesMachine ? victim : null);
+        var step = await Session.AbandonAsync(await Session.RunAsync(order, losesMachine ? victim : null));
         var failed = Array.Find(step.Started, start => start.Tag is { Role: Role.Job, IsFaulty: true });
         if (Sight.Find(failed?.Unit) is { } job && _random.Chance(70))
         {

@@ -55,6 +55,7 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
         for (int attempt = 0; attempt < Attempts; attempt++)
         {
             var step = await session.RunAsync(UserOrders.Deploy(app, $"--app {app.Name} --prune --adopt --max-unavailable 3"));
+            step = await session.AbandonAsync(step);
             if (step.Exit == 0)
             {
                 return true;

@@ -99,6 +99,25 @@ internal sealed class UserSession(IUserCluster cluster)
         return await CheckAsync(step, [.. _results.Judge(step)]);
     }
 
+    /// <summary>Repeats a deployment that was refused for the data that it leaves, with the advised options.</summary>
+    public async Task<Step> AbandonAsync(Step refused)
+    {
+        if (FindOptions(refused) is not { } options)
+        {
+            return refused;
+        }
+
+        var step = await RunAsync(refused.Order with { Arguments = $"{refused.Order.Arguments} {options}" });
+        if (FindOptions(step) is not null)
+        {
+            Fail($"advice: '{options}' is not enough");
+        }
+
+        return step;
+
+        static string? FindOptions(Step step) => step.Output.Split("stays on its machine, add ") is [_, var rest] ? rest.Trim() : null;
+    }
+
     /// <summary>Two users type their orders, the second one after the delay. All checks but that of the results see them as one.</summary>
     public async Task RunTogetherAsync(Order first, TimeSpan delay, Func<Order> chooseSecond)
     {

@@ -30,7 +30,7 @@ internal sealed class AbsentDataRule : IAdmissionRule
             }
 
             // No command can choose a copy that does not exist yet, so the advice follows at the end of the deployment.
-            var weight = notice.IsWaiting && units[notice.Unit].Any(job => NamesNewData(job, outcome)) ? Weight.Always : Weight.Warning;
+            var weight = notice.IsWaiting && units[notice.Unit].Any(job => NamesNewData(job, outcome)) ? Weight.Always : Weight.Note;
             yield return new(notice.Unit, $"{notice.Unit} {notice.Cause}", notice.Unit) { Weight = weight };
         }
     }

@@ -22,7 +22,7 @@ internal sealed class AppDataRule : IAdmissionRule
                     {
                         string key = $"{job.Name} {claim.Place} {other.App}";
                         string text = Describe(job, other, claim);
-                        yield return new(key, text, job.Name) { Weight = isHelper ? Weight.Warning : weight.Value };
+                        yield return new(key, text, job.Name) { Weight = isHelper ? Weight.Note : weight.Value };
                     }
                 }
             }
@@ -47,14 +47,14 @@ internal sealed class AppDataRule : IAdmissionRule
         }
 
         bool takesNewData = claim.IsStateDirectoryOrVolume && !outcome.HasUsed(job, claim);
-        return outcome.Proposal.IsDeployment || takesNewData ? Weight.IfNew : Weight.Warning;
+        return outcome.Proposal.IsDeployment || takesNewData ? Weight.IfNew : Weight.Note;
     }
 
     /// <summary>Returns null if a unit outside all applications shares on purpose.</summary>
     private static Weight? WeighOutsider(Job job, Job other, DataClaim taken, Outcome outcome)
     {
         // A unit that was destroyed or unloaded may return to what it has shared before.
-        var weight = outcome.HasUsed(job, taken) ? Weight.Warning : Weight.IfNew;
+        var weight = outcome.HasUsed(job, taken) ? Weight.Note : Weight.IfNew;
         if (TwinRule.IsTwin(job.Name, other) && taken.Data?.IsLasting != false)
         {
             return weight;
@@ -65,7 +65,7 @@ internal sealed class AppDataRule : IAdmissionRule
             return null;
         }
 
-        return taken.IsStateDirectoryOrVolume ? weight : Weight.Warning;
+        return taken.IsDataOf(other) ? weight : Weight.Note;
     }
 
     private static string Describe(Job job, Job other, DataClaim claim)

@@ -50,7 +50,7 @@ internal sealed class BackupRule : IAdmissionRule
             bool isNeeded = outcome.Proposal.IsDeployment && (hasNoOther || machine.Id == present);
             yield return new($"{job.Service} {machine.Id}", $"{label} cannot take {job.Service}: {machine.ResticAdvice}", job.Name)
             {
-                Weight = isNeeded ? Weight.IfNew : Weight.Warning,
+                Weight = isNeeded ? Weight.IfNew : Weight.Note,
             };
         }
     }

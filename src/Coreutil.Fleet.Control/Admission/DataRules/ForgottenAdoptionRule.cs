@@ -1,11 +1,10 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Data;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>Warns if a new unit of an application lacks the data that its file had before, as a unit outside all applications.</summary>
+/// <summary>A new unit of an application does not lack the data that its file had before, outside all applications.</summary>
 internal sealed class ForgottenAdoptionRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
@@ -22,9 +21,9 @@ internal sealed class ForgottenAdoptionRule : IAdmissionRule
             string plain = job.Name[prefix.Length..];
             if (!before.Jobs.ContainsKey(plain) && before.Data.UsedBy(plain).FirstOrDefault(one => IsLeft(one, plain, job)) is { } left)
             {
-                string text = $"{job.Name} starts empty, without {left.Place} of the destroyed {plain}: to get that data, "
-                    + $"destroy {job.Name}, run {Hint.Of("data forget", job.Name)}, and deploy with --adopt";
-                yield return new(job.Name, text) { Weight = Weight.Warning };
+                string text = $"{job.Name} starts empty, without {left.Place} of the destroyed {plain}";
+                var weight = outcome.Proposal.IsDeployment ? Weight.UnlessAbandoned : Weight.Note;
+                yield return new(left.Place.Key, text, job.Name) { Weight = weight, Advice = "to get that data, deploy with --adopt" };
             }
         }
     }

@@ -5,7 +5,7 @@ namespace Coreutil.Fleet.Admission.DataRules;
 
 /// <summary>
 /// The data of an application stays its own after its units are destroyed. The same file without <c>--app</c> is refused. Any other unit
-/// gets a warning, because that is the way to hand data over.
+/// gets a note, because that is the way to hand data over.
 /// </summary>
 internal sealed class FormerAppRule : IAdmissionRule
 {
@@ -26,7 +26,7 @@ internal sealed class FormerAppRule : IAdmissionRule
                 if (FindOutsider(job, claim, outcome) is { } outsider)
                 {
                     string text = $"{job.Name}: {claim} has the data of the destroyed {outsider}, and the unit will use it";
-                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                    yield return new(job.Name, text) { Weight = Weight.Note };
                 }
             }
         }
@@ -58,6 +58,6 @@ internal sealed class FormerAppRule : IAdmissionRule
             return new(key, $"{cause}: add --app {app}, or give the file another name to take the data over", job.Name);
         }
 
-        return new(key, $"{cause}, and the unit will use it") { Weight = Weight.Warning };
+        return new(key, $"{cause}, and the unit will use it") { Weight = Weight.Note };
     }
 }

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>Names the data that the new file of a sticky service lacks. A strict one never exchanges its data for an empty place.</summary>
+/// <summary>The new file of a strict service names all its data. That of another sticky service gets a note.</summary>
 internal sealed class LeftDataRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
@@ -24,10 +24,12 @@ internal sealed class LeftDataRule : IAdmissionRule
             }
 
             var owned = before.Data.UsedBy(name).Where(record => IsOwned(record, name)).Select(record => record.Place);
-            var held = present is null ? owned : owned.Intersect(DataView.PlacesOf(present));
+            var held = present is null
+                ? owned.Where(place => !IsTakenOver(place, job, outcome))
+                : owned.Intersect(DataView.PlacesOf(present));
             foreach (var left in held.Except(DataView.PlacesOf(job)))
             {
-                yield return Describe(job, left, fresh, isPresent: present is not null);
+                yield return Describe(job, left, fresh) with { Weight = WeightOf(job, present, outcome.Proposal) };
             }
         }
     }
@@ -35,22 +37,29 @@ internal sealed class LeftDataRule : IAdmissionRule
     private static bool IsOwned(DataRecord record, string unit) => record.Kind != DataKind.Unit
         && record.Uses.Any(use => use.Unit == unit && use is { Role: DataRole.Owner, Standing: not DataStanding.Older });
 
-    private static Violation Describe(Job job, DataPlace left, DataClaim? fresh, bool isPresent)
+    /// <summary>A new unit may have the former name of a renamed one, which still has the data.</summary>
+    private static bool IsTakenOver(DataPlace place, Job job, Outcome outcome) => outcome.Units.Values
+        .Any(other => DataView.RoleOf(other, place) == DataRole.Owner && !DataView.AreApart(job, other) && other.Name != job.Name);
+
+    private static Weight WeightOf(Job job, Job? present, Proposal proposal)
+    {
+        bool isStrict = job.Requirements.IsStrict || present is { Requirements.IsStrict: true };
+        bool mayStartEmpty = job.Requirements.StatedStickiness == Stickiness.None;
+        bool isOfFleet1 = !proposal.IsDeployment && !job.Requirements.IsSticky && job.Application.Used is null;
+        return isStrict && !mayStartEmpty && !isOfFleet1 ? Weight.UnlessAbandoned : Weight.Note;
+    }
+
+    private static Violation Describe(Job job, DataPlace left, DataClaim? fresh)
     {
         string cause = $"its new file does not name its data {left}";
         if (fresh is null)
         {
-            return new(job.Name, $"{job.Name}: {cause}, which stays on its machine") { Weight = Weight.Warning };
+            return new(left.Key, $"{job.Name}: {cause}, which stays on its machine", job.Name) { Advice = "keep that name" };
         }
 
-        if (job.Requirements.IsStrict && isPresent)
+        return new(left.Key, $"{job.Name} would start empty in {fresh}, because {cause}", job.Name)
         {
-            string advice = "keep that name, or name both in one release, move the files, and then drop the old one";
-            string text = $"{job.Name} would start empty in {fresh}, because {cause}: {advice}";
-            return new(job.Name, text, job.Name) { Weight = Weight.Always };
-        }
-
-        string warning = $"{job.Name} starts empty in {fresh} unless you have moved the files, because {cause}";
-        return new(job.Name, warning) { Weight = Weight.Warning };
+            Advice = "keep that name, or name both in one release, move the files, and then drop the old one",
+        };
     }
 }

@@ -45,7 +45,7 @@ internal sealed partial class LiveDataRule : IAdmissionRule
         // The service is only loaded, so the two meet only if it starts during the run.
         return claim.ForbidsSecondWriter(run, service)
             ? new(run.Name, $"{cause} if that starts meanwhile: first run {Hint.Of("unload", service.Name)}", run.Name)
-            : new(run.Name, $"{cause} if that starts meanwhile") { Weight = Weight.Warning };
+            : new(run.Name, $"{cause} if that starts meanwhile") { Weight = Weight.Note };
     }
 
     /// <summary>A socket may start a loaded service at any time, unless a user has stopped it.</summary>

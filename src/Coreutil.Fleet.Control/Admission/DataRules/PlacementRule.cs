@@ -4,12 +4,12 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>Warns where data gives a unit another machine than its file suggests.</summary>
+/// <summary>Notes where data gives a unit another machine than its file suggests.</summary>
 internal sealed class PlacementRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
-        // The API's answer for a single unit has no place for a warning.
+        // The API's answer for a single unit has no place for a note.
         if (outcome.Proposal.Kind == ProposalKind.SingleUnit)
         {
             yield break;
@@ -20,7 +20,7 @@ internal sealed class PlacementRule : IAdmissionRule
         {
             if (Explain(job, outcome) is { } text)
             {
-                yield return new(job.Name, $"{job.Name} {text}") { Weight = Weight.Warning };
+                yield return new(job.Name, $"{job.Name} {text}") { Weight = Weight.Note };
             }
         }
     }

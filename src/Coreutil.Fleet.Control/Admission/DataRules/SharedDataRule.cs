@@ -10,10 +10,25 @@ namespace Coreutil.Fleet.Admission.DataRules;
 /// </summary>
 internal sealed class SharedDataRule : IAdmissionRule
 {
-    public static string Describe(string unit, string line, string other) =>
-        $"{unit} shares {line} with {other}, but each machine has its own: "
-        + (DataView.AreSiblings(unit, other) ? "" : "tie them with MachineOf= in [X-Fleet], or ")
-        + "give each its own, with %i in the name or with Conflicts=";
+    public static string Describe(Job job, string line, string other)
+    {
+        bool areSiblings = DataView.AreSiblings(job.Name, other);
+        string tie = areSiblings ? "" : "tie them with MachineOf= in [X-Fleet], or ";
+
+        // Conflicts= alone would divide the clients of the instances among their copies.
+        bool wouldSplit = areSiblings && job.Requirements is { IsSticky: true, Service: { EndpointPort: not null, HasPrimary: false } };
+        return $"{job.Name} shares {line} with {other}, but each machine has its own: {tie}give each its own, with %i in the name"
+            + (wouldSplit ? "" : " or with Conflicts=");
+    }
+
+    /// <summary>Continues the advice of a refusal, unless the file has a setting that contradicts <c>Sticky=false</c>.</summary>
+    public static string AdviseCache(Job job) => job.Application is { HasBackupLine: false, KeepsImageVolumes: false }
+        ? ". For a cache or a network file system, write Sticky=false"
+        : "";
+
+    /// <summary>True if each instance uses a path of its own in a common directory.</summary>
+    public static bool HasPathOfInstance(Job job, DataClaim claim) =>
+        claim.Setting != DataClaim.Volume && job.Unit.Text.Split(' ', '\n').Any(word => IsPathOfInstance(word, claim));
 
     public static bool IsWriter(Job job) => job is { IsGlobal: false, Requirements: { IsSticky: true, IsOneTime: false } }
         && job.TargetState != TargetState.Inactive;
@@ -33,18 +48,17 @@ internal sealed class SharedDataRule : IAdmissionRule
                 var newRivals = outcome.HasUsed(job, claim)
                     ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)) || HasReplaced(other, job, outcome.Proposal))
                     : rivals;
-                bool canStayApart = CanInstancesStayApart(job, claim, outcome);
-                newRivals = newRivals
-                    .Where(other => other.Service != job.Service || (claim.ForbidsSecondWriter(job, other) && !canStayApart));
+                bool hasOwnPath = HasPathOfInstance(job, claim);
+                newRivals = newRivals.Where(other => other.Service != job.Service || !hasOwnPath);
 
                 var harmed = newRivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
                 if ((harmed ?? rivals.FirstOrDefault()) is { } rival)
                 {
-                    var weight = harmed is null ? Weight.Warning : Weight.IfNew;
+                    var weight = harmed is null ? Weight.Note : Weight.IfNew;
                     string text = rival.Service == job.Service && harmed is null
                         ? $"{job.Name} shares {claim} with {rival.Name}, but each machine has its own: only instances on one machine "
                             + "see the same files, and %i in the name gives each instance its own"
-                        : Describe(job.Name, $"{claim}", rival.Name);
+                        : Describe(job, $"{claim}", rival.Name) + (claim.Data!.Kind == DataKind.Volume ? "" : AdviseCache(job));
 
                     // The two names of a rename may both be loaded, but the start of the second one is a new violation.
                     bool startsBesideOtherName = job.TargetState == TargetState.Launched && renames.Value.Contains((job.Name, rival.Name));
@@ -52,30 +66,6 @@ internal sealed class SharedDataRule : IAdmissionRule
                 }
             }
         }
-    }
-
-    /// <summary>
-    /// True if the instances of a template neither mix nor split the data of a common state directory, so that earlier releases ran them
-    /// well: each uses a path of its own in it, or each gets a machine of its own, and no <c>Port=</c> divides the clients among them.
-    /// </summary>
-    private static bool CanInstancesStayApart(Job job, DataClaim claim, Outcome outcome)
-    {
-        if (claim.Setting == DataClaim.Volume)
-        {
-            return false;
-        }
-
-        if (job.Unit.Text.Split(' ', '\n').Any(word => IsPathOfInstance(word, claim)))
-        {
-            return true;
-        }
-
-        var (before, needs) = (outcome.Proposal.Before, job.Requirements);
-        int machines = before.Machines.Values
-            .Count(machine => !before.Drained.Contains(machine.Id) && needs.FirstUnmetMetadata(machine.Metadata) is null);
-        var siblings = outcome.FindSharing(job, claim).Where(use => use.Job.Service == job.Service);
-        bool hasEnoughMachines = outcome.Proposal.Kind == ProposalKind.FilesOnly || siblings.Take(machines).Count() < machines;
-        return hasEnoughMachines && needs.Service.EndpointPort is null;
     }
 
     private static bool IsPathOfInstance(string word, DataClaim claim)
@@ -118,7 +108,7 @@ internal sealed class SharedDataRule : IAdmissionRule
             return true;
         }
 
-        // Two files that come together both ask for the data. One file for two instances does not.
-        return job.Service != other.Service && (isInSameCommand || proposal.Kind == ProposalKind.SingleUnit);
+        // Nobody can add a line to the files of a rollback. A single request may lack the unit that ties the two.
+        return (proposal.IsRollback && isInSameCommand) || (proposal.Kind == ProposalKind.SingleUnit && job.Service != other.Service);
     }
 }

@@ -5,7 +5,7 @@ using Coreutil.Fleet.Scheduling;
 namespace Coreutil.Fleet.Admission.DataRules;
 
 /// <summary>
-/// Warns if a new instance seems to take the place of one that is stopped or gone. Both name the same data, but the scheduler keeps the
+/// No new instance takes the place of one that is stopped or gone by accident. Both name the same data, but the scheduler keeps the
 /// copies of instances apart.
 /// </summary>
 internal sealed class SiblingDataRule : IAdmissionRule
@@ -20,11 +20,17 @@ internal sealed class SiblingDataRule : IAdmissionRule
                 if (siblings is [var sibling, ..] && !siblings.Exists(IsLaunched))
                 {
                     string text = $"{job.Name} starts empty on any machine where {sibling} has not run, because each instance has "
-                        + $"its own copy of {claim}: for that data, start {sibling} instead";
-                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                        + $"its own copy of {claim}";
+                    yield return new(claim.Place, text, job.Name)
+                    {
+                        Weight = job.Requirements.IsStrict && !IsLoaded(job.Name) ? Weight.UnlessAbandoned : Weight.Note,
+                        Advice = $"for that data, start {sibling} instead",
+                    };
                 }
             }
         }
+
+        bool IsLoaded(string unit) => outcome.Proposal.Before.Jobs.GetValueOrDefault(unit) is { TargetState: not TargetState.Inactive };
 
         bool IsLaunched(string unit) => outcome.Units.GetValueOrDefault(unit) is { TargetState: TargetState.Launched };
     }

@@ -6,7 +6,7 @@ namespace Coreutil.Fleet.Admission.DataRules;
 
 /// <summary>
 /// The clients of one route or one name of <c>Connect=</c> do not alternate between separate copies of data. The instances of a template
-/// get only a warning, because their program may replicate its data.
+/// may have them if their file says so, by <c>%i</c> in the data's name or by <c>CheckPrimary=</c>.
 /// </summary>
 internal sealed class SplitDataRule : IAdmissionRule
 {
@@ -28,12 +28,14 @@ internal sealed class SplitDataRule : IAdmissionRule
                 string? route = job.Application.Routes.Intersect(other.Application.Routes).Select(one => $"Route={one}").FirstOrDefault();
                 if (route is not null || connected.Contains(name))
                 {
-                    bool isReturning = DataClaim.DataOf(job).Any(claim => outcome.HasUsed(job, claim));
+                    bool isReturning = HasUsedData(job) && (job.Service != other.Service || HasUsedData(other));
                     var violation = Describe(job, other, route ?? $"Connect={name}");
-                    yield return isReturning ? violation with { Weight = Weight.Warning } : violation;
+                    yield return isReturning ? violation with { Weight = Weight.Note } : violation;
                 }
             }
         }
+
+        bool HasUsedData(Job job) => DataClaim.DataOf(job).Any(claim => outcome.HasUsed(job, claim));
     }
 
     private static bool ServesData(Job job) => SharedDataRule.IsWriter(job) && !job.IsStopped
@@ -50,11 +52,17 @@ internal sealed class SplitDataRule : IAdmissionRule
     {
         string cause = $"{job.Name} and {other.Name} have separate data in {DataClaim.DataOf(job).First().Setting}=, "
             + $"and the clients of {line} alternate between them";
-        if (job.Service == other.Service)
+        if (job.Service != other.Service)
         {
-            return new(job.Service, $"{cause}: unless the program replicates its data, run one instance") { Weight = Weight.Warning };
+            return new(UnitName.Prefix(job.Name), $"{cause}: choose another name, or destroy {other.Name} first", job.Name);
         }
 
-        return new(UnitName.Prefix(job.Name), $"{cause}: choose another name, or destroy {other.Name} first", job.Name);
+        if (DataClaim.DataOf(job).Intersect(DataClaim.DataOf(other)).All(claim => SharedDataRule.HasPathOfInstance(job, claim)))
+        {
+            return new(job.Service, $"{cause}: unless the program replicates its data, run one instance") { Weight = Weight.Note };
+        }
+
+        string advice = $"run one instance, or write %i into the data's name if the program replicates it{SharedDataRule.AdviseCache(job)}";
+        return new(job.Service, $"{cause}: {advice}", job.Name) { Weight = Weight.IfNewUnlessRollback };
     }
 }

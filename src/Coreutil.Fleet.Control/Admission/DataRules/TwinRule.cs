@@ -3,7 +3,7 @@ using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>Warns of a new unit that an application has under its prefix, because the user has probably forgotten <c>--app</c>.</summary>
+/// <summary>Names a new unit that an application has under its prefix, because the user has probably forgotten <c>--app</c>.</summary>
 internal sealed class TwinRule : IAdmissionRule
 {
     /// <summary>True if <c>--app</c> would turn the name into that of the other unit, or of another instance of it.</summary>
@@ -24,6 +24,6 @@ internal sealed class TwinRule : IAdmissionRule
             from service in services
             where outcome.Units.GetValueOrDefault($"{app}-{service}")?.App == app
             let text = $"{service} is a new unit beside {app}-{service}, and does not have its data: if you mean that one, add --app {app}"
-            select new Violation(service, text) { Weight = Weight.Warning };
+            select new Violation(service, text) { Weight = Weight.Note };
     }
 }

@@ -5,8 +5,8 @@ using Coreutil.Fleet.Messages;
 namespace Coreutil.Fleet.Admission.DataRules;
 
 /// <summary>
-/// Warns if a file of an application gets a new volume, although its line has meant another one before the adoption. An adoption finds
-/// units by their names, so it misses one whose file was renamed. It also warns if an adoption leaves the application's own volume behind.
+/// No file of an application gets a new volume, if its line has meant another one before the adoption. An adoption finds units by their
+/// names, so it misses one whose file was renamed. Neither does an adoption leave the application's own volume behind.
 /// </summary>
 internal sealed class UnadoptedVolumeRule : IAdmissionRule
 {
@@ -27,9 +27,11 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
                 var plain = new DataPlace(DataKind.Volume, volume.Name[prefix.Length..]);
                 if (records.Find(plain)?.Uses.FirstOrDefault(use => IsOfApp(use.App, use.Unit)) is { } former)
                 {
-                    string text = $"{job.Name} gets the empty {volume}, and not {plain} of {former.Unit}: for that data, "
-                        + $"destroy {job.Name}, deploy its file as {former.Unit} with --adopt, and rename it afterwards";
-                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                    yield return new(plain.Key, $"{job.Name} gets the empty {volume}, and not {plain} of {former.Unit}", job.Name)
+                    {
+                        Weight = WeightOf(job, volume),
+                        Advice = $"for that data, deploy its file as {former.Unit} with --adopt, and rename it afterwards",
+                    };
                 }
             }
 
@@ -38,11 +40,21 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
                 var own = new DataPlace(DataKind.Volume, prefix + volume.Name);
                 if (FindUser(own) is { } former)
                 {
-                    string text = $"{job.Name} uses {volume}, and not {own} of {former}: for that data, "
-                        + $"destroy the units that name {volume}, run {Hint.Of("data forget", volume.Key)}, and deploy again";
-                    yield return new(job.Name, text) { Weight = Weight.Warning };
+                    yield return new(own.Key, $"{job.Name} uses {volume}, and not {own} of {former}", job.Name)
+                    {
+                        Weight = WeightOf(job, volume),
+                        Advice = $"for that data, destroy the units that name {volume}, "
+                            + $"run {Hint.Of("data forget", volume.Key)}, and deploy again",
+                    };
                 }
             }
+        }
+
+        Weight WeightOf(Job job, DataPlace volume)
+        {
+            var present = outcome.Proposal.Before.Jobs.GetValueOrDefault(job.Name);
+            bool isStored = present?.App == app && present.Requirements.Data.Any(data => data.Place == volume);
+            return isStored || !job.Requirements.IsStrict ? Weight.Note : Weight.UnlessAbandoned;
         }
 
         // A unit that was destroyed and then started by hand has lost its application, but the history still knows it.

@@ -24,7 +24,10 @@ internal sealed record DataClaim(string Setting, string Path, DataPlace? Data)
         return job.Requirements.Service.Key is { } key ? claims.Append(new(Key, key, Data: null)) : claims;
     }
 
-    public static IEnumerable<DataClaim> DataOf(Job job) => Of(job).Where(claim => claim.IsStateDirectoryOrVolume);
+    public static IEnumerable<DataClaim> DataOf(Job job) => Of(job).Where(claim => claim.IsDataOf(job));
+
+    /// <summary>Any lasting path counts for a strict unit. One on a network file system has <c>Sticky=false</c>.</summary>
+    public bool IsDataOf(Job job) => IsStateDirectoryOrVolume || (job.Requirements.IsStrict && Data is { IsLasting: true });
 
     public bool Overlaps(DataClaim other) => Place == other.Place || (other.Data is not null && Data?.Overlaps(other.Data) == true);
 

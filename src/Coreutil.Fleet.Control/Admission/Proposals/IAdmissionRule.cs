@@ -19,6 +19,9 @@ internal interface IAdmissionRule
 internal sealed record Violation(string Key, string Text, string? Unit = null)
 {
     public Weight Weight { get; init; }
+
+    /// <summary>For <see cref="Weight.UnlessAbandoned"/>: how to keep the data. The note of a command that goes on lacks it.</summary>
+    public string? Advice { get; init; }
 }
 
 internal enum Weight
@@ -31,6 +34,9 @@ internal enum Weight
 
     /// <summary>Refuses the command, because the change itself does the harm.</summary>
     Always,
+
+    /// <summary>Leaves data behind, whose name is the key. Only a rollback, or <c>--abandon</c> with that name, goes on.</summary>
+    UnlessAbandoned,
 
     /// <summary>The user may ignore it without harm.</summary>
     Note,

@@ -28,6 +28,9 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
     /// <summary>What the permanent application of a deployment shares on purpose.</summary>
     public string[] Shares { get; init; } = [];
 
+    /// <inheritdoc cref="Api.DeployRequest.Abandons"/>
+    public string[] Abandons { get; init; } = [];
+
     /// <inheritdoc cref="Api.DeployRequest.IsIsolated"/>
     public bool IsIsolated { get; init; }
 

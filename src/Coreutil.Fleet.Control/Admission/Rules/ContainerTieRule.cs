@@ -19,7 +19,8 @@ internal sealed class ContainerTieRule : IAdmissionRule
         }
 
         var volumes = FindUntied(outcome, container => container.NamedVolumes, NeedsTieForVolume).Select(pair =>
-            new Violation($"{pair.Job} volume {pair.Name}", SharedDataRule.Describe(pair.Job, $"Volume={pair.Name}", pair.Other)));
+            new Violation(
+                $"{pair.Job} volume {pair.Name}", SharedDataRule.Describe(outcome.Units[pair.Job], $"Volume={pair.Name}", pair.Other)));
 
         // The instances of one service need not meet in their network.
         var networks =

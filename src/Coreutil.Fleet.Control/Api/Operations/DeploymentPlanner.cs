@@ -34,6 +34,7 @@ internal sealed class DeploymentPlanner
         {
             Preview = preview,
             Shares = preview is null ? [.. snapshot.SharesOf(app).Union(request.Shares ?? [])] : [],
+            Abandons = request.Abandons ?? [],
             IsIsolated = request.IsIsolated == true,
         };
         _scope = _scope is null ? null : _scope with { Proposal = proposal };

@@ -25,9 +25,9 @@ public sealed class DataOwnerRulesTests
 
     [Theory]
     [InlineData("shop", "somebody", Ruling.Refused)]
-    [InlineData("shop", "new", Ruling.Warned)]
+    [InlineData("shop", "new", Ruling.Noted)]
     [InlineData(null, "somebody", Ruling.Refused)]
-    [InlineData(null, "new", Ruling.Warned)]
+    [InlineData(null, "new", Ruling.Noted)]
     public void A_start_reaches_the_data_of_another_application_only_if_the_unit_has_had_it(string? app, string user, Ruling expected)
     {
         _cluster.Run("blog-db", Database(), app: "blog");
@@ -48,12 +48,13 @@ public sealed class DataOwnerRulesTests
     }
 
     [Theory]
-    [InlineData("other", "/srv/files", Ruling.Warned)]
-    [InlineData("web", "/run/app.sock", Ruling.Warned)]
-    [InlineData("web", "/srv/files", Ruling.Refused)]
-    public void A_path_of_an_application_is_refused_only_to_a_twin_and_only_if_it_lasts(string unit, string path, Ruling expected)
+    [InlineData("other", "/srv/files", "Sticky=false", Ruling.Noted)]
+    [InlineData("other", "/srv/files", "", Ruling.Refused)]
+    [InlineData("web", "/run/app.sock", "", Ruling.Noted)]
+    [InlineData("web", "/srv/files", "Sticky=false", Ruling.Refused)]
+    public void A_lasting_path_of_an_application_is_refused_if_strict_or_to_a_twin(string unit, string path, string line, Ruling expected)
     {
-        string text = Container($"Volume={path}:/mnt");
+        string text = Container($"Volume={path}:/mnt", line);
         _cluster.Run("shop-web", text, app: "shop");
 
         Assert.Equal(expected, Deploy(Unit(unit, text)).About(InUse));
@@ -61,7 +62,7 @@ public sealed class DataOwnerRulesTests
 
     [Theory]
     [InlineData("db", Ruling.Refused)]
-    [InlineData("heir", Ruling.Warned)]
+    [InlineData("heir", Ruling.Noted)]
     public void Only_another_name_takes_over_the_data_of_a_destroyed_application(string unit, Ruling expected)
     {
         _cluster.RecordUse("state:db", "shop-db", "shop");
@@ -71,7 +72,7 @@ public sealed class DataOwnerRulesTests
 
     [Theory]
     [InlineData("shop", Ruling.Accepted)]
-    [InlineData("blog", Ruling.Warned)]
+    [InlineData("blog", Ruling.Noted)]
     public void A_dump_gets_no_warning_while_the_application_has_its_data_under_a_new_name(string owner, Ruling expected)
     {
         _cluster.RecordUse("state:db", "shop-db", "shop");
@@ -92,7 +93,7 @@ public sealed class DataOwnerRulesTests
 
     [Theory]
     [InlineData("state:db", Ruling.Accepted)]
-    [InlineData("state:old", Ruling.Warned)]
+    [InlineData("state:old", Ruling.Refused)]
     public void A_forgotten_adoption_is_named_only_if_it_leaves_data_behind(string data, Ruling expected)
     {
         _cluster.RecordUse(data, "db");
@@ -101,7 +102,7 @@ public sealed class DataOwnerRulesTests
     }
 
     [Theory]
-    [InlineData("shop", Ruling.Warned)]
+    [InlineData("shop", Ruling.Refused)]
     [InlineData("blog", Ruling.Accepted)]
     public void A_new_volume_is_named_if_the_application_has_had_it_without_the_prefix(string owner, Ruling expected)
     {
@@ -136,7 +137,7 @@ public sealed class DataOwnerRulesTests
     }
 
     [Theory]
-    [InlineData("db", Ruling.Warned)]
+    [InlineData("db", Ruling.Noted)]
     [InlineData("db wal", Ruling.Refused)]
     public void Two_applications_that_share_one_directory_get_no_second_one(string directories, Ruling expected)
     {
@@ -149,19 +150,22 @@ public sealed class DataOwnerRulesTests
 
     [Theory]
     [InlineData("db@2", null, Ruling.Refused)]
-    [InlineData("db@2", "blog", Ruling.Warned)]
+    [InlineData("db@2", "blog", Ruling.Noted)]
     [InlineData("shop-db@2", "shop", Ruling.Accepted)]
     [InlineData("db@3", null, Ruling.Accepted)]
     public void The_data_of_a_destroyed_instance_is_open_to_its_application_and_its_former_users(string unit, string? app, Ruling expected)
     {
         _cluster.RecordUse("state:db/inner", "shop-db@1", "shop");
         _cluster.RecordUse("state:db", "db@3");
+        var proposal = new Proposal(_cluster.Registry, [Unit(unit, Database(), app)]) { Kind = ProposalKind.Deployment, App = app };
 
-        Assert.Equal(expected, Deploy(Unit(unit, Database(), app)).About("has the data of the application shop"));
+        var verdict = AdmissionRules.Judge(proposal with { Abandons = ["state:db"] });
+
+        Assert.Equal(expected, verdict.About("has the data of the application shop"));
     }
 
     [Theory]
-    [InlineData(null, Ruling.Warned)]
+    [InlineData(null, Ruling.Noted)]
     [InlineData("shop", Ruling.Accepted)]
     public void The_volume_of_a_destroyed_outsider_is_named_until_the_application_has_used_it(string? app, Ruling expected)
     {

@@ -18,7 +18,7 @@ public sealed class DataWriterRulesTests
 
     [Theory]
     [InlineData(ProposalKind.Command, Ruling.Refused)]
-    [InlineData(ProposalKind.SingleUnit, Ruling.Warned)]
+    [InlineData(ProposalKind.SingleUnit, Ruling.Noted)]
     public void A_single_request_may_add_a_writer_because_it_hides_the_rest_of_its_command_line(ProposalKind kind, Ruling expected)
     {
         _cluster.Run("db", Database());
@@ -28,20 +28,20 @@ public sealed class DataWriterRulesTests
 
     [Theory]
     [InlineData(ProposalKind.Command, "/var/lib/db/all", Ruling.Refused)]
-    [InlineData(ProposalKind.Command, "/var/lib/db/%n", Ruling.Warned)]
-    [InlineData(ProposalKind.FilesOnly, "/var/lib/db/all", Ruling.Warned)]
-    [InlineData(ProposalKind.Command, "${STATE_DIRECTORY}/%I", Ruling.Warned)]
+    [InlineData(ProposalKind.Command, "/var/lib/db/%n", Ruling.Noted)]
+    [InlineData(ProposalKind.FilesOnly, "/var/lib/db/all", Ruling.Refused)]
+    [InlineData(ProposalKind.Command, "${STATE_DIRECTORY}/%I", Ruling.Noted)]
     [InlineData(ProposalKind.Command, "/%i/db/all", Ruling.Refused)]
-    public void Instances_that_fit_only_one_machine_need_paths_of_their_own(ProposalKind kind, string path, Ruling expected)
+    public void Instances_on_one_directory_need_paths_of_their_own(ProposalKind kind, string path, Ruling expected)
     {
-        string text = Database($"Sticky=strict\nMachineMetadata=name=m1\n[Service]\nEnvironment=DATA={path}");
+        string text = Database($"Sticky=strict\n[Service]\nEnvironment=DATA={path}");
 
         Assert.Equal(expected, _cluster.Judge(kind, Unit("db@1", text), Unit("db@2", text)).About(Shares));
     }
 
     [Theory]
-    [InlineData("a-db@1.service", Ruling.Warned)]
-    [InlineData("a-db@.service", Ruling.Warned)]
+    [InlineData("a-db@1.service", Ruling.Noted)]
+    [InlineData("a-db@.service", Ruling.Noted)]
     [InlineData("a-web.service", Ruling.Refused)]
     public void A_destroyed_unit_returns_only_beside_a_writer_that_was_deployed_with_it(string companion, Ruling expected)
     {
@@ -110,11 +110,11 @@ public sealed class DataWriterRulesTests
     }
 
     [Fact]
-    public void A_destroyed_strict_unit_may_begin_in_another_directory_with_a_warning()
+    public void A_destroyed_strict_unit_does_not_begin_in_another_directory()
     {
         _cluster.RecordUse("state:old", "db");
 
-        Assert.Equal(Ruling.Warned, Start(Unit("db", Database("Sticky=strict"))).About("starts empty"));
+        Assert.Equal(Ruling.Refused, Start(Unit("db", Database("Sticky=strict"))).About("deploy the file with --abandon state:old"));
     }
 
     [Theory]
@@ -132,8 +132,8 @@ public sealed class DataWriterRulesTests
     [Theory]
     [InlineData(ProposalKind.Deployment, "MachineMetadata=name=m1", Ruling.Refused)]
     [InlineData(ProposalKind.Deployment, "MachineMetadata=name=m2", Ruling.Accepted)]
-    [InlineData(ProposalKind.Deployment, "", Ruling.Warned)]
-    [InlineData(ProposalKind.Command, "MachineMetadata=name=m1", Ruling.Warned)]
+    [InlineData(ProposalKind.Deployment, "", Ruling.Noted)]
+    [InlineData(ProposalKind.Command, "MachineMetadata=name=m1", Ruling.Noted)]
     public void A_deployment_with_a_backup_needs_restic_on_a_machine_that_fits(ProposalKind kind, string place, Ruling expected)
     {
         _cluster.SetSecret("vault", "k-1");
@@ -160,15 +160,40 @@ public sealed class DataWriterRulesTests
     }
 
     [Theory]
-    [InlineData("", "none", Ruling.Warned)]
-    [InlineData("", "m3", Ruling.Refused)]
-    [InlineData("Port=auto", "none", Ruling.Refused)]
-    public void Instances_on_one_directory_need_an_open_machine_each_and_no_common_clients(string port, string drained, Ruling expected)
+    [InlineData(false, Ruling.Refused)]
+    [InlineData(true, Ruling.Noted)]
+    public void Two_writers_come_together_only_in_a_rollback(bool isRollback, Ruling expected)
     {
-        _cluster.Drain(drained);
-        string text = Database($"Sticky=strict\n{port}");
+        Job[] units = [Unit("db", Database()), Unit("pg", Database())];
 
-        Assert.Equal(expected, Start(Unit("db@1", text), Unit("db@2", text), Unit("db@3", text)).About(Shares));
+        var verdict = AdmissionRules.Judge(new(_cluster.Registry, units) { Kind = ProposalKind.Deployment, IsRollback = isRollback });
+
+        Assert.Equal(expected, verdict.About(Shares));
+    }
+
+    [Theory]
+    [InlineData("", Ruling.Refused)]
+    [InlineData("Sticky=false", Ruling.Accepted)]
+    public void Deployed_instances_name_one_path_of_the_machine_only_if_it_may_be_shared(string demands, Ruling expected)
+    {
+        string text = Container("Volume=/srv/up:/d", demands);
+
+        Assert.Equal(expected, Start(Unit("a-web@1", text, "a"), Unit("a-web@2", text, "a")).About("shares Volume=/srv/up"));
+    }
+
+    [Theory]
+    [InlineData("db", "", Ruling.Refused)]
+    [InlineData("db-%i", "", Ruling.Noted)]
+    [InlineData("db", "[Service]\nEnvironment=DATA=/var/lib/db/%i", Ruling.Noted)]
+    [InlineData("db", "Sticky=false", Ruling.Accepted)]
+    [InlineData("db", "CheckPrimary=/primary", Ruling.Accepted)]
+    public void A_second_instance_splits_the_clients_of_a_route_only_if_the_file_says_so(string directory, string demands, Ruling expected)
+    {
+        string text = Service($"Port=auto\nRoute=http://a.test\nConflicts=a-web@*\n{demands}", directory);
+        var first = _cluster.Run("a-web@1", text, app: "a");
+        _cluster.RecordUse("state:db", "a-web@1", "a");
+
+        Assert.Equal(expected, Start(first, Unit("a-web@2", text, "a")).About("alternate"));
     }
 
     [Theory]
@@ -238,7 +263,7 @@ public sealed class DataWriterRulesTests
 
     [Theory]
     [InlineData("Sticky=strict", TargetState.Loaded, null, Ruling.Refused)]
-    [InlineData("", TargetState.Loaded, null, Ruling.Warned)]
+    [InlineData("", TargetState.Loaded, null, Ruling.Noted)]
     [InlineData("", TargetState.Launched, null, Ruling.Refused)]
     [InlineData("", TargetState.Loaded, "stop", Ruling.Accepted)]
     [InlineData("", TargetState.Inactive, null, Ruling.Accepted)]
@@ -252,7 +277,7 @@ public sealed class DataWriterRulesTests
 
     [Theory]
     [InlineData("other", null, Ruling.Refused)]
-    [InlineData("db@1", null, Ruling.Warned)]
+    [InlineData("db@1", null, Ruling.Noted)]
     [InlineData("other", "stop", Ruling.Accepted)]
     public void A_tie_does_not_join_separate_data_behind_one_name(string formerUser, string? stop, Ruling expected)
     {

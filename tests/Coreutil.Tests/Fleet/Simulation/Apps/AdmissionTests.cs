@@ -69,14 +69,13 @@ public sealed class AdmissionTests : IDisposable
     [Theory]
     [InlineData("", 1)]
     [InlineData("Environment=DATA=/var/lib/db/%i\n", 0)]
-    public void Instances_with_one_state_directory_start_as_in_earlier_releases_until_they_would_mix(string setting, int code)
+    public void Instances_with_one_state_directory_start_only_with_paths_of_their_own(string setting, int code)
     {
         _fleet.Type($"submit {_fleet.Write("db@.service", Text("db", "Sticky=strict", $"StateDirectory=db\n{setting}"))}");
 
-        _fleet.Type("start db@1 db@2 db@3");
+        _fleet.Type("start db@1");
 
-        Assert.Equal(3, Enumerable.Range(1, 3).Select(number => _fleet.MachineOf($"db@{number}")).Distinct().Count());
-        _fleet.Expect(code, "start db@4").Says("shares StateDirectory=db");
+        _fleet.Expect(code, "start db@2").Says("shares StateDirectory=db");
     }
 
     [Fact]
@@ -84,13 +83,13 @@ public sealed class AdmissionTests : IDisposable
     {
         _fleet.Start(_database, "db@1", "db@2");
 
-        _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Memory=1M\n"))}").Says("WARNING: db@1.service shares StateDirectory=db");
+        _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Memory=1M\n"))}").Says("Note: db@1.service shares StateDirectory=db");
         _fleet.Expect(1, "scale db 3").Says("db@3.service shares");
         _fleet.Type("stop db@2");
         _fleet.Type("start db@2");
         _fleet.Type("destroy db@2");
         _fleet.Pass(5);
-        _fleet.Type("start db@2").Says("WARNING: db@2.service shares");
+        _fleet.Type("start db@2").Says("Note: db@2.service shares");
         string repair = _fleet.Type($"deploy {_fleet.Folder(("db@", $"{_database}Conflicts=db@*\n"))}");
         Assert.DoesNotContain("shares", repair, StringComparison.Ordinal);
     }
@@ -113,11 +112,11 @@ public sealed class AdmissionTests : IDisposable
         _fleet.Type($"deploy --app shop {folder}");
 
         _fleet.Expect(1, $"deploy {folder}").Says("add --app shop");
-        _fleet.Type($"deploy --dry-run {folder}/job.service").Says("WARNING: job.service is a new unit beside shop-job.service");
+        _fleet.Type($"deploy --dry-run {folder}/job.service").Says("Note: job.service is a new unit beside shop-job.service");
         _fleet.Type("destroy --app shop");
         _fleet.Expect(1, $"deploy {folder}").Says("has the data of the application shop: add --app shop");
         _fleet.Expect(1, $"start {folder}/db.service").Says("add --app shop");
-        _fleet.Type($"deploy --app store {folder}").Says("WARNING: store-db.service: StateDirectory=db has the data of");
+        _fleet.Type($"deploy --app store {folder}").Says("Note: store-db.service: StateDirectory=db has the data of");
     }
 
     [Theory]
@@ -131,7 +130,7 @@ public sealed class AdmissionTests : IDisposable
 
         string output = _fleet.Type($"{command} {_fleet.Write("dump.service", Text("dump", settings, "StateDirectory=db\n"))}");
 
-        Assert.DoesNotContain("WARNING", output + _fleet.Type($"deploy --app shop {folder}/db.service"), StringComparison.Ordinal);
+        Assert.DoesNotContain("Note:", output + _fleet.Type($"deploy --app shop {folder}/db.service"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -156,7 +155,7 @@ public sealed class AdmissionTests : IDisposable
         _fleet.Start(Text("c", "Connect=db:5432"), "client");
 
         JudgeStart("db@1", apart).Refusal!.Says("the clients of Connect=db alternate");
-        Assert.Single(JudgeStart("web@2", routed).Warnings).Says("the clients of Route=http://a.test alternate");
+        JudgeStart("web@2", routed).Refusal!.Says("the clients of Route=http://a.test alternate");
         _fleet.Type("destroy db").Says("Note: client.service has Connect=db:5432, which reaches nothing");
     }
 
@@ -217,7 +216,7 @@ public sealed class AdmissionTests : IDisposable
         WriteWeb(first);
         _fleet.Type(deploy);
         WriteWeb(second);
-        Assert.Matches("(?s)Nothing to do.*WARNING: .* get the same name", _fleet.Type(deploy));
+        Assert.Matches("(?s)Nothing to do.*Note: .* get the same name", _fleet.Type(deploy));
 
         void WriteWeb(string line) => _fleet.Write("web.container", $"{_image}{line}\n[X-Fleet]\nMachineOf=db.service\n");
     }

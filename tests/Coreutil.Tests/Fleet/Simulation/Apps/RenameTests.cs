@@ -42,7 +42,7 @@ public sealed class RenameTests : IDisposable
 
         _fleet.Expect(1, $"deploy --app shop {folder}").Says("add --prune");
         Assert.Empty(_fleet.Stops);
-        Assert.DoesNotContain("WARNING: shop-", _fleet.Type($"{Deploy} {folder}"), StringComparison.Ordinal);
+        Assert.DoesNotContain("Note: shop-", _fleet.Type($"{Deploy} {folder}"), StringComparison.Ordinal);
         AssertHasData(next);
         Assert.DoesNotContain($"shop-{old}.service", _fleet.Registry.Jobs.Keys);
         _fleet.Type($"{Deploy} {folder}").Says("Nothing to do");
@@ -71,11 +71,12 @@ public sealed class RenameTests : IDisposable
     [Fact]
     public void The_instances_of_a_template_keep_their_machines_and_stop_one_at_a_time()
     {
-        _fleet.Type($"{Deploy} {_fleet.Folder(("db@", Database("db", "Instances=3\nConflicts=db@*")))}");
+        const string OwnPath = "[Service]\nEnvironment=DATA=/var/lib/db/%i\n";
+        _fleet.Type($"{Deploy} {_fleet.Folder(("db@", OwnPath + Database("db", "Instances=3\nConflicts=db@*")))}");
         string before = _fleet.Running;
         _fleet.FewestServing = int.MaxValue;
 
-        _fleet.Type($"{Deploy} {_fleet.Folder(("pg@", Database("db", "Instances=3\nConflicts=pg@*")))}");
+        _fleet.Type($"{Deploy} {_fleet.Folder(("pg@", OwnPath + Database("db", "Instances=3\nConflicts=pg@*")))}");
 
         Assert.Equal(before.Replace("db@", "pg@", StringComparison.Ordinal), _fleet.Running);
         Assert.Equal((2, 1), (_fleet.FewestServing, MostWriters));

@@ -91,17 +91,17 @@ public sealed class ReturningUnitTests : IDisposable
     [Theory]
     [InlineData(true, "pg")]
     [InlineData(false, "shop-pg")]
-    public void A_forgotten_adoption_is_named_and_only_its_advice_goes_back(bool isFollowed, string volume)
+    public void A_forgotten_adoption_is_refused_and_only_its_advice_goes_back(bool isFollowed, string volume)
     {
         string file = _fleet.Write("db.container", ContainerText("db", "pg"));
         _fleet.Type($"deploy {file}");
         Destroy("db");
 
-        _fleet.Type($"deploy --app shop {file}").Says("shop-db.service starts empty, without volume:pg");
-        Destroy("shop-db");
-        if (isFollowed)
+        _fleet.Expect(1, $"deploy --app shop {file}").Says("shop-db.service starts empty, without volume:pg");
+        if (!isFollowed)
         {
-            _fleet.Type("data forget shop-db.service");
+            _fleet.Type($"deploy --app shop --abandon volume:pg {file}");
+            Destroy("shop-db");
         }
 
         _fleet.Type($"deploy --app shop --adopt {file}");

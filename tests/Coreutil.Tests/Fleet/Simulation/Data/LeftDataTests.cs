@@ -22,18 +22,36 @@ public sealed class LeftDataTests : IDisposable
         _fleet.Fails($"{command} {Strict(directory)}", $"would start empty in StateDirectory={directory}");
         Assert.Single(_fleet.Runs);
         _fleet.Type($"deploy {Strict($"db {directory}")}");
-        Says("does not name its data state:db, which stays", _fleet.Type($"deploy {Strict(directory)}"));
-        Assert.DoesNotContain("WARNING", _fleet.Type("destroy db", $"deploy {Strict(directory)}"), StringComparison.Ordinal);
+        _fleet.Fails($"deploy {Strict(directory)}", "add --abandon state:db");
+        Says("does not name its data state:db, which stays", _fleet.Type($"deploy --abandon state:db {Strict(directory)}"));
+        Assert.DoesNotContain("state:db", _fleet.Type("destroy db", $"deploy {Strict(directory)}"), StringComparison.Ordinal);
 
-        string Strict(string names) => _fleet.Write("db.service", Service("Sticky=strict", names));
+        string Strict(string names) => _fleet.Write("db.service", Service("", names));
+    }
+
+    [Theory]
+    [InlineData("status")]
+    [InlineData("destroy db")]
+    public void Another_volume_is_refused_as_an_empty_start(string between)
+    {
+        _fleet.Type($"deploy {_fleet.Write("db.container", ContainerText("db", "data"))}", between);
+
+        _fleet.Fails($"deploy {_fleet.Write("db.container", ContainerText("db", "dat"))}", "would start empty in Volume=dat,");
     }
 
     [Fact]
-    public void Another_volume_is_refused_as_an_empty_start()
+    public void One_refusal_has_the_options_for_all_data_and_the_rollback_needs_none()
     {
-        _fleet.Type($"deploy {_fleet.Write("db.container", ContainerText("db", "data"))}");
+        _fleet.Type($"deploy {Files("a b", "c")}");
 
-        _fleet.Fails($"deploy {_fleet.Write("db.container", ContainerText("db", "dat"))}", "would start empty in Volume=dat,");
+        string options = _fleet.Fleetctl($"deploy {Files("new-a", "new-c")}").Text.Split(", add ")[^1].Trim();
+
+        Assert.Equal("--abandon state:a --abandon state:b --abandon state:c", options);
+        _fleet.Type($"deploy {options} {Files("new-a", "new-c")}");
+        Says("Note: db.service: its new file does not name its data state:new-a", _fleet.Type("rollback"));
+
+        string Files(string first, string second) =>
+            $"{_fleet.Write("db.service", Service("", first))} {_fleet.Write("web.service", Service("", second))}";
     }
 
     [Fact]

@@ -96,18 +96,17 @@ public sealed class SequenceTests : IDisposable
     {
         Type($"deploy {_fleet.Write("web.service", Text("web"))} {_fleet.Write("db.container", ContainerText("db", "data"))}");
 
-        Adopt("pg").Says("shop-pg.service gets the empty volume:shop-data, and not volume:data of db.service");
-        Type("destroy shop-pg");
+        Adopt("pg", code: 1).Says("shop-pg.service gets the empty volume:shop-data, and not volume:data of db.service");
         Adopt("db");
         Adopt("pg");
 
         Assert.Equal(("shop-pg.service", "data"), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Data));
 
-        string Adopt(string name)
+        string Adopt(string name, int code = 0)
         {
             string line = Deploy(("web", Text("web")));
             _fleet.Write($"{name}.container", ContainerText("db", "data"));
-            return _fleet.Type($"{line} --adopt");
+            return _fleet.Expect(code, $"{line} --adopt");
         }
     }
 
@@ -138,7 +137,8 @@ public sealed class SequenceTests : IDisposable
         string file = _fleet.Write("db.container", ContainerText("db", "data"));
         Type($"deploy --app shop {file}", $"start {file}", "destroy --app shop");
 
-        _fleet.Type($"deploy --app shop --adopt {file}").Says("db.service uses volume:data, and not volume:shop-data of shop-db.service");
+        _fleet.Expect(1, $"deploy --app shop --adopt {file}")
+            .Says("db.service uses volume:data, and not volume:shop-data of shop-db.service");
         Type("destroy db", "data forget volume:data", $"deploy --app shop {file}");
 
         Assert.Equal(("shop-data", 1), (_fleet.Data.Uses[^1].Data, _fleet.Data.Uses[^1].Found));
@@ -151,7 +151,7 @@ public sealed class SequenceTests : IDisposable
     {
         Type(Deploy(("db@", Database("Instances=1"))), $"{verb} shop-db@1");
 
-        _fleet.Type("start shop-db@2").Says("shop-db@2.service starts empty on any machine where shop-db@1.service has not run");
+        _fleet.Expect(1, "start shop-db@2").Says("shop-db@2.service starts empty on any machine where shop-db@1.service has not run");
     }
 
     [Fact]
@@ -311,7 +311,7 @@ public sealed class SequenceTests : IDisposable
         _fleet.Write("db.container", ContainerText("db2", "data"));
         Type($"deploy --app shop --adopt {database}", "destroy --app shop", $"start {database}");
 
-        string output = _fleet.Type($"deploy --app shop --adopt {_fleet.Write("pg.container", ContainerText("db", "data"))}");
+        string output = _fleet.Expect(1, $"deploy --app shop --adopt {_fleet.Write("pg.container", ContainerText("db", "data"))}");
 
         output.Says("shop-pg.service gets the empty volume:shop-data, and not volume:data of db.service");
     }
@@ -337,7 +337,8 @@ public sealed class SequenceTests : IDisposable
         var owner = ("db", Database("MachineID=m1"));
         Type(Deploy(owner, ("pg", Database("MachineID=m1", directory: "old"))));
 
-        Type(keepsFile ? Deploy(owner, ("pg", Database(tie))) : Deploy(("pg", Database(tie))));
+        string deploy = keepsFile ? Deploy(owner, ("pg", Database(tie))) : Deploy(("pg", Database(tie)));
+        Type($"{deploy} --abandon state:old");
 
         Assert.Equal(("shop-pg.service", "db"), (_fleet.Data.Uses[^1].Unit, Path.GetFileName(_fleet.Data.Uses[^1].Data)));
         Assert.Equal(TargetState.Launched, _fleet.Registry.Jobs["shop-db.service"].TargetState);
