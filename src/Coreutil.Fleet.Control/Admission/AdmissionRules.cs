@@ -58,7 +58,7 @@ public static class AdmissionRules
     {
         var after = Outcome.After(proposal);
         var before = new Lazy<Outcome>(() => Outcome.Before(proposal));
-        var (warnings, notes) = (new List<string>(), new List<string>());
+        var notes = new List<string>();
         foreach (var (rule, code) in _rules)
         {
             var known = new Lazy<HashSet<string>>(() => [.. rule.Find(before.Value).Select(violation => violation.Key)]);
@@ -74,13 +74,10 @@ public static class AdmissionRules
                 tolerated.Add(violation);
             }
 
-            foreach (var violation in tolerated.DistinctBy(one => one.Text).Take(rule.MostTexts))
-            {
-                (violation.Weight == Weight.Warning ? warnings : notes).Add(violation.Text);
-            }
+            notes.AddRange(tolerated.Select(violation => violation.Text).Distinct().Take(rule.MostTexts));
         }
 
-        return new() { Warnings = [.. warnings.Distinct()], Notes = [.. notes.Distinct()] };
+        return new() { Notes = [.. notes.Distinct()] };
     }
 
     private static bool Refuses(Violation violation, Lazy<HashSet<string>> known, Proposal proposal) => violation.Weight switch

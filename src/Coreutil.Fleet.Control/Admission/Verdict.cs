@@ -14,13 +14,12 @@ public sealed record Verdict(string? Refusal = null)
     /// <summary>Set if the command only has to wait.</summary>
     public Blocker? Blocker { get; init; }
 
-    /// <summary>Those of the rules of data.</summary>
+    /// <summary>Only a fleetd of the previous release sends any.</summary>
     public string[] Warnings { get => field ?? []; init; }
 
     /// <summary>What the user may ignore without harm.</summary>
     public string[] Notes { get => field ?? []; init; }
 
-    /// <summary>Returns the first refusal of the two, or else the warnings and notes of both.</summary>
-    public Verdict And(Verdict next) =>
-        Refusal is null ? next with { Warnings = [.. Warnings.Union(next.Warnings)], Notes = [.. Notes.Union(next.Notes)] } : this;
+    /// <summary>Returns the first refusal of the two, or else the notes of both.</summary>
+    public Verdict And(Verdict next) => Refusal is null ? next with { Notes = [.. Notes.Union(next.Notes)] } : this;
 }

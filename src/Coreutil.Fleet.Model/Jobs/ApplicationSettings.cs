@@ -312,7 +312,7 @@ public sealed record ApplicationSettings
                 "Backup= ties the unit to one machine, so it cannot be used with Global=true or Sticky=false: remove one of them");
         }
 
-        if (settings.KeepsImageVolumes)
+        if (settings.KeepsImageVolumes && section.One(XFleetTable.Backup) != BackupSettings.None)
         {
             return new("Backup", "Backup= does not cover the volumes of ImageVolumes=keep: "
                 + "make sure that each VOLUME of the image has a Volume= line, and remove ImageVolumes=keep");

@@ -18,7 +18,7 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     /// <summary>In the answer to a request: the units that it adopts, and those that stay although their files are gone.</summary>
     public OperationStep[]? Notes { get; init; }
 
-    /// <summary>In the answer to a request: the warnings of the rules of admission.</summary>
+    /// <summary>In the answer of a fleetd of the previous release: the warnings of its rules of admission.</summary>
     public string[]? Warnings { get; init; }
 
     /// <summary>In the answer to a request: what those rules have found that the user may ignore without harm.</summary>

@@ -19,7 +19,7 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
     private readonly Dictionary<ImageName, LocalImage> _local = [];
     private readonly Dictionary<(string Source, string? Architecture), SavedImage> _saved = [];
     private readonly Dictionary<string, ImageBuild> _builds = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _noted = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unpinned = new(StringComparer.Ordinal);
 
     /// <summary>The engines that this computer may have.</summary>
@@ -61,10 +61,12 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
             _pulled[name] = found;
         }
 
-        WarnOfUnkeptData(unit, file, written ?? file, found.Volumes);
-        if (isLocal || answer.Digest is not null)
+        bool isPinned = isLocal || answer.Digest is not null;
+        var pinned = isPinned ? found.Image.AddTo(file) : file;
+        await RefuseIfChangedAsync(unit, pinned, [.. UnkeptVolumes.Find(unit, file, written ?? file, found.Volumes)], cancel);
+        if (isPinned)
         {
-            return found.Image.AddTo(file);
+            return pinned;
         }
 
         string service = Instance.ServiceOf(unit);
@@ -192,44 +194,16 @@ internal sealed class ImagePins(IFleetApi api, AppletContext context, bool pushe
         return _saved[key] = _saved.GetValueOrDefault(key) ?? await builder.RunAsync(name, key.Architecture, cancel);
     }
 
-    /// <summary>A file with <c>ImageVolumes=</c> has made its choice.</summary>
-    private void WarnOfUnkeptData(string unit, UnitFile file, UnitFile written, string[] declared)
+    /// <summary>Another image changes the file too, because it gets new volumes.</summary>
+    private async Task RefuseIfChangedAsync(string unit, UnitFile pinned, Harm[] harms, CancellationToken cancel)
     {
-        if (file.Value(XFleetRequirements.Section, "ImageVolumes") is { Length: > 0 })
+        if (harms.Length == 0)
         {
             return;
         }
 
-        var settings = ApplicationSettings.Read(unit, file).Settings;
-        var volumes = written.Values(ContainerSection.Stored, "Volume").Select(ContainerVolume.Parse);
-        foreach (string path in ImageVolumes.FindUnmounted(settings.Container!, declared))
-        {
-            string subject = $"the image of {Instance.ServiceOf(unit)} keeps data in {path}";
-            if (ImageVolumes.FindNearMiss(volumes, path) is { } near)
-            {
-                string both = settings.Backup is null ? ". If both places are meant, add ImageVolumes=keep, same-image or discard" : "";
-                Warn($"{subject}, outside Volume={near}: write Volume={near with { Target = path }}, which moves its files there{both}");
-            }
-            else if (settings.Backup is not null)
-            {
-                Warn($"{subject}, which its backups leave out: add Volume=NAME:{path}, or ImageVolumes=discard if it may be lost");
-            }
-            else if (settings.IsJob)
-            {
-                Warn($"{subject}, and each run leaves a new volume behind: add Volume=NAME:{path}, or ImageVolumes=discard to [X-Fleet]");
-            }
-            else
-            {
-                Warn($"{subject}, which a new image or machine finds empty: add ImageVolumes=keep, same-image or discard to [X-Fleet]");
-            }
-        }
-    }
-
-    private void Warn(string warning)
-    {
-        if (_warnings.Add(warning))
-        {
-            context.Error.WriteLine($"WARNING: {PlainText.Of(warning)}");
-        }
+        var stored = await api.FindUnitAsync(unit, cancel) ?? await api.FindUnitAsync(Instance.ServiceOf(unit), cancel);
+        Harm.RefuseAny(stored is not null && StoredFiles.AreSame(pinned, stored.File) ? [] : harms);
+        context.Error.Note([.. harms.Select(harm => harm.Text).Where(_noted.Add)]);
     }
 }

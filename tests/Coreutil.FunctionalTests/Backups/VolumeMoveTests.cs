@@ -18,7 +18,7 @@ public sealed class VolumeMoveTests
         await member.TypeAsync($"""
             tar -C /image -c . | docker import -c 'VOLUME /extra' - localhost/box
             printf '%s\n' [Container] Image=localhost/box Volume=data:/data 'Exec=/busybox sh /count /data/log /busybox' \
-              [X-Fleet] Backup=vault >db.container
+              [X-Fleet] Backup=vault ImageVolumes=same-image >db.container
             coreutil setup; {SetVault}
             fleetctl deploy --wait 0s --app shop db.container
             truncate -s 8M {InDocker}.sparse

@@ -103,7 +103,7 @@ public sealed class ContainerUnitTests
         await File.WriteAllTextAsync(_member.Inside("/root/odd"), Odd);
         await _member.ShellAsync(Files);
 
-        await DeployAtThirdAttemptAsync();
+        await DeployAtFourthAttemptAsync();
         await LeaveOrphanAsync();
         await CheckInsideAsync();
         await CheckCommandsAsync();
@@ -113,15 +113,17 @@ public sealed class ContainerUnitTests
         await CheckEtcdAtBridgeAsync(engine == "Podman" ? _member : _worker);
     }
 
-    private async Task DeployAtThirdAttemptAsync()
+    private async Task DeployAtFourthAttemptAsync()
     {
         await SaysAsync($"! {Deploy}", "cannot pull", "the secret of ImageLogin=");
         await _member.ShellAsync("echo ci:pass:word | fleetctl secret set registry");
+        await SaysAsync($"! {Deploy}", "shop-web@.service keeps data in /data");
+        await _member.ShellAsync("echo ImageVolumes=same-image >>/app/web@.container");
         await SaysAsync($"! {Deploy}", "shares Volume=shop-data with shop-tick.service");
         Assert.Equal("", await _member.ShellAsync("fleetctl list-unit-files --no-legend"));
 
         await _member.ShellAsync(@"printf '%s\n' [X-Fleet] MachineOf=db.container >>/app/tick.container");
-        await SaysAsync(Deploy, "shop-web@.service keeps data in /data", "is done");
+        await SaysAsync(Deploy, "is done");
         await _member.UntilAsync("curl -sf -H 'Host: shop.test' 10.0.0.1 | grep -x web-1");
         await SaysAsync("fleetctl why shop-web@1.container", "it has no container engine");
 
@@ -150,7 +152,10 @@ public sealed class ContainerUnitTests
 
     private async Task CheckCommandsAsync()
     {
-        await _member.ShellAsync("""printf '%s\n' [Container] Image=localhost/web 'Exec=sh -c "cat index.html; exit 7"' >/job.container""");
+        await _member.ShellAsync("""
+            printf '%s\n' [Container] Image=localhost/web 'Exec=sh -c "cat index.html; exit 7"' \
+              [X-Fleet] ImageVolumes=discard >/job.container
+            """);
         var job = await _member.RunAsync("fleetctl run /job.container", TimeSpan.FromMinutes(2));
         Assert.Equal((7, "web-1\n"), (job.ExitCode, job.Output));
 
@@ -168,7 +173,8 @@ public sealed class ContainerUnitTests
     {
         await _member.ShellAsync($"""
             set -e; mkdir /busy; cd /busy
-            printf '%s\n' [Container] Image={Registry}/db 'Exec=sleep 1d' StopTimeout=1 [X-Fleet] ImageLogin=registry >box.container
+            printf '%s\n' [Container] Image={Registry}/db 'Exec=sleep 1d' StopTimeout=1 \
+              [X-Fleet] ImageLogin=registry ImageVolumes=same-image >box.container
             printf '%s\n' [Service] "ExecStart=/bin/sh -c 'trap \"\" TERM; sleep 1d'" TimeoutStopSec=1 >plain.service
             fleetctl deploy --wait 1s /busy/*
             """);

@@ -40,7 +40,8 @@ public sealed class PodmanTests
         tar -C /image -c . | podman import --quiet --change 'VOLUME /data' - localhost/box
         printf '%s\n' [Container] Image=localhost/box Network=none StopTimeout=0 \
           'Exec=/busybox sh -c "echo start >>/data/starts; /busybox sleep 2; echo >/data/up; /busybox sleep 9999"' \
-          'HealthCmd=["CMD", "/busybox", "cat", "/data/up"]' HealthInterval=1s Notify=healthy >/root/box.container
+          'HealthCmd=["CMD", "/busybox", "cat", "/data/up"]' HealthInterval=1s Notify=healthy \
+          [X-Fleet] ImageVolumes=same-image >/root/box.container
         coreutil --install /usr/bin; ln -s /node/fleet.sock /run/fleet.sock
         systemd-run --unit node -p Delegate=yes unshare --mount sh -c 'mount -t tmpfs none /run/systemd && exec coreutil node'
         """;

@@ -11,7 +11,7 @@ public sealed class PreviewTests
     private const string Project = """
         set -e; mkdir /app /image/own; cd /app
         tar -C /image -c . | docker import -c 'VOLUME /own' - box
-        box() { printf '%s\n' [Container] Image=localhost/box StopTimeout=0 "$@"; }
+        box() { printf '%s\n' [Container] Image=localhost/box StopTimeout=0 "$@" ImageVolumes=same-image; }
         box 'Exec=/busybox httpd -f -p 80' Volume=web:/web Volume=/srv:/files:ro \
           [X-Fleet] Port=80 Route=https://@APP@.example.com MachineMetadata=role=member >web.container
         box 'Exec=/busybox sleep 9999' Volume=db:/db [X-Fleet] MachineMetadata=role=worker >db.container
@@ -29,7 +29,7 @@ public sealed class PreviewTests
     private const string Rivals = """
         set -ef; mkdir /a /a-b
         for role in member worker; do
-          box() { printf '%s\n' [Container] Image=localhost/box StopTimeout=0 "$@" [X-Fleet] MachineMetadata=role=$role; }
+          box() { printf '%s\n' [Container] Image=localhost/box StopTimeout=0 Tmpfs=/own "$@" [X-Fleet] MachineMetadata=role=$role; }
           box "Volume=$role:/data" 'Exec=/busybox sleep 9999' >/a-b/$role.container
           box "Volume=b-$role:/data" 'Exec=/busybox sleep 9999' >/a/$role.container
         done

@@ -4,7 +4,10 @@ using Coreutil.Fleet.Jobs.Quadlets;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>Names the volumes of an image that a command leaves behind. No file has them, so they come from the published states.</summary>
+/// <summary>
+/// A new file leaves no volume of its image behind, unless <c>ImageVolumes=</c> says that it may be lost. No file has these volumes, so
+/// they come from the published states.
+/// </summary>
 internal sealed class ImageVolumeRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
@@ -19,23 +22,28 @@ internal sealed class ImageVolumeRule : IAdmissionRule
 
             if (MayLeaveUnseen(present, outcome))
             {
-                string text = $"{name} may leave volumes that only its image declares: look for {ImageVolumes.Prefix}* on its machine";
-                yield return new(name, text, name) { Weight = Weight.Warning };
+                yield return new(name, $"{name} may leave volumes that only its image declares", name)
+                {
+                    Weight = MayLose(outcome.Units.GetValueOrDefault(name)) ? Weight.Note : Weight.UnlessAbandoned,
+                    Advice = $"look for {ImageVolumes.Prefix}* on its machine, and copy the files that you need",
+                };
             }
 
             foreach (var state in before.StatesOf(name))
             {
                 foreach (string volume in state.Container?.ImageVolumes ?? [])
                 {
-                    if (Judge(present, volume, outcome) is var (reason, weight))
+                    if (Judge(present, volume, outcome) is var (reason, weight, advice))
                     {
                         string text = $"{name} leaves the volume {volume} on Machine({state.MachineId}){reason}";
-                        yield return new(volume, text, name) { Weight = weight };
+                        yield return new(volume, text, name) { Weight = weight, Advice = advice };
                     }
                 }
             }
         }
     }
+
+    private static bool MayLose(Job? job) => job?.Application.ImageVolumes is { IsChosen: true, Life: not VolumeLife.Keep };
 
     /// <summary>Only a container shows the volumes, so those of a stopped unit cannot be named.</summary>
     private static bool MayLeaveUnseen(Job present, Outcome outcome)
@@ -51,22 +59,24 @@ internal sealed class ImageVolumeRule : IAdmissionRule
     }
 
     /// <summary>Returns null if the unit goes on with the volume.</summary>
-    private static (string Reason, Weight Weight)? Judge(Job present, string volume, Outcome outcome)
+    private static (string Reason, Weight Weight, string? Advice)? Judge(Job present, string volume, Outcome outcome)
     {
-        if (outcome.Units.GetValueOrDefault(present.Name)?.Application is not { } wanted)
+        if (outcome.Units.GetValueOrDefault(present.Name) is not { Application: var wanted } next)
         {
             if (present.Application.KeepsImageVolumes && FindSuccessor(present, outcome) is { } successor)
             {
-                return ($", which {successor.Name} would lack: keep the name, or first move the files into a Volume=", Weight.Always);
+                return ($", which {successor.Name} would lack", Weight.UnlessAbandoned, "keep the name, or move the files into a Volume=");
             }
 
             bool isOfPreview = outcome.Proposal.Before.FindPreviewOf(present) is not null;
-            return isOfPreview ? null : (", which only a unit of this name gets again", Weight.Warning);
+            return isOfPreview ? null : (", which only a unit of this name gets again", Weight.Note, null);
         }
 
+        bool isMeant = MayLose(next) || MayLose(present) || present.Application.IsJob;
+        var weight = isMeant || !AppDataRule.IsJudged(next, outcome.Proposal) ? Weight.Note : Weight.UnlessAbandoned;
         if (wanted is not { ImageVolumes: { AreLasting: true } volumes, Container: { } container } || IsCovered(container, volumes, volume))
         {
-            return (", because its new file does not use it: copy the files that you need", Weight.Warning);
+            return (", because its new file does not use it", weight, "stop the unit, and copy the files that you need");
         }
 
         if (wanted.KeepsImageVolumes || wanted.Image?.OwnTag == present.Application.Image?.OwnTag)
@@ -74,7 +84,7 @@ internal sealed class ImageVolumeRule : IAdmissionRule
             return null;
         }
 
-        return (", because a new image gets a new volume: to keep the data, roll back and add ImageVolumes=keep", Weight.Warning);
+        return (", because a new image gets a new volume", weight, "to keep the data, add ImageVolumes=keep");
     }
 
     private static bool IsCovered(ContainerSection container, ImageVolumes volumes, string volume) =>

@@ -6,7 +6,10 @@ using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>Names each way in which a command ends or weakens a unit's backups. Nobody reads the file of a rollback.</summary>
+/// <summary>
+/// A new file ends a unit's backups only if it says so. Each other way in which a command ends or weakens them gets a note, because nobody
+/// reads the file of a rollback.
+/// </summary>
 internal sealed class LostProtectionRule : IAdmissionRule
 {
     private const int ComparedTimes = 200;
@@ -25,8 +28,25 @@ internal sealed class LostProtectionRule : IAdmissionRule
             where present is { Application.Backup: not null } && Outcome.CanRun(present) && present.Unit != change.Wanted?.Unit
             from loss in FindLosses(present, change.Wanted)
             let unit = change.Wanted?.Name ?? change.Name
-            select new Violation(unit, $"{unit} {loss}", unit) { Weight = Weight.Warning };
+            select EndsUnsaid(change.Wanted, proposal)
+                ? new Violation(unit, $"{unit} {Describe(present.Application.Backup!)}", unit) { Weight = Weight.Always }
+                : new Violation(unit, $"{unit} {loss}", unit) { Weight = Weight.Note };
     }
+
+    /// <summary>A file that drops the data too is a case for <see cref="LeftDataRule"/>.</summary>
+    private static bool EndsUnsaid(Job? wanted, Proposal proposal)
+    {
+        if (wanted is not { IsGlobal: false, Application.HasBackupLine: false } || proposal.IsRollback)
+        {
+            return false;
+        }
+
+        bool keepsData = wanted.Requirements.StatedStickiness != Stickiness.None && wanted.Requirements.Data.Any(data => data.IsWritten);
+        return keepsData && AppDataRule.IsJudged(wanted, proposal);
+    }
+
+    private static string Describe(BackupSettings lost) =>
+        $"would no longer be backed up, because its new file lacks Backup={lost.Secret}: keep that line, or write Backup=none";
 
     private static IEnumerable<string> FindLosses(Job present, Job? wanted)
     {

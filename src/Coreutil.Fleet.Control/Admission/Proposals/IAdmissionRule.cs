@@ -40,7 +40,4 @@ internal enum Weight
 
     /// <summary>The user may ignore it without harm.</summary>
     Note,
-
-    /// <summary>Only for the rules of data that have it. Any other harm is refused.</summary>
-    Warning,
 }

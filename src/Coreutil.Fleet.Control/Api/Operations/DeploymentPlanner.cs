@@ -68,7 +68,7 @@ internal sealed class DeploymentPlanner
     /// <param name="verdict">What the rules say of the files, or of the values of the secrets.</param>
     public Deployment Plan(Verdict verdict, DateTimeOffset now, string? by)
     {
-        var (warnings, notes) = UnitAdmission.Enforce(Secrets.Length == 0 ? verdict : verdict.And(AdmissionRules.Judge(Scope.Proposal)));
+        string[]? notes = UnitAdmission.Enforce(Secrets.Length == 0 ? verdict : verdict.And(AdmissionRules.Judge(Scope.Proposal)));
         bool needsOperations = Secrets.Length > 1 || _request.App is not null || Scope.Removals.Length > 0;
         ThrowIfRefused(needsOperations && !OperationRules.HasOperations(Snapshot) ? OperationRules.NoEngine : null, ErrorCode.TooOld);
         var overrides = FindOverrides();
@@ -86,7 +86,6 @@ internal sealed class DeploymentPlanner
         return new(Snapshot.Deployments.Keys.LastOrDefault() + 1, plan, DeployProgress.Start)
         {
             Notes = Scope.Notes,
-            Warnings = warnings,
             AdmissionNotes = notes,
             Remarks = overrides.Remarks.Count > 0 ? [.. overrides.Remarks] : null,
             Texts = _request.WithTexts ? TextsOf(plan, Scope.Files.Values, Snapshot) : null,

@@ -103,10 +103,10 @@ internal sealed class OperationRequests(OperationContext context)
         return new(intent, async cancel =>
         {
             var verdict = scale is null ? new() : await new UnitAdmission(context).JudgeAsync(scale, cancel);
-            var (warnings, notes) = UnitAdmission.Enforce(verdict);
+            string[]? notes = UnitAdmission.Enforce(verdict);
             if (request.IsDryRun)
             {
-                return (new(operation.Id, request.Kind, OperationPhase.Done, planned) { Warnings = warnings, Notes = notes }, []);
+                return (new(operation.Id, request.Kind, OperationPhase.Done, planned) { Notes = notes }, []);
             }
 
             await RegistryCall.RunAsync(() => context.Registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
@@ -115,7 +115,7 @@ internal sealed class OperationRequests(OperationContext context)
                 await AwaitInstancesAsync([.. planned.Where(step => step.Action == StepAction.Create).Select(step => step.Unit)], cancel);
             }
 
-            return (OperationStatuses.Of(operation, snapshot) with { Warnings = warnings, Notes = notes }, planned);
+            return (OperationStatuses.Of(operation, snapshot) with { Notes = notes }, planned);
         });
     }
 

@@ -172,7 +172,7 @@ public sealed class RegistrySecrets(
         var deployment = planner?.Plan(verdict, time.GetUtcNow(), Requester.Name)
             ?? new(Number: 0, new(time.GetUtcNow(), request.Pace, Steps: []), DeployProgress.Start)
             {
-                AdmissionNotes = UnitAdmission.Enforce(verdict).Notes,
+                AdmissionNotes = UnitAdmission.Enforce(verdict),
             };
         if (request.IsDryRun)
         {

@@ -66,10 +66,10 @@ internal sealed class UnitAdmission(OperationContext context)
             : verdict;
     }
 
-    /// <summary>Throws the refusal, or returns the warnings and the notes. An answer leaves an empty list out, so that is null.</summary>
-    public static (string[]? Warnings, string[]? Notes) Enforce(Verdict verdict)
+    /// <summary>Throws the refusal, or returns the notes. An answer leaves an empty list out, so that is null.</summary>
+    public static string[]? Enforce(Verdict verdict)
     {
         FleetApiException.ThrowIfRefused(verdict.Refusal, verdict.Code ?? ErrorCode.Conflict);
-        return (verdict.Warnings is [] ? null : verdict.Warnings, verdict.Notes is [] ? null : verdict.Notes);
+        return verdict.Notes is [] ? null : verdict.Notes;
     }
 }

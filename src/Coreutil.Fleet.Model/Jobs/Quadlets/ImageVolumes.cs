@@ -25,6 +25,9 @@ public sealed record ImageVolumes(string Owner, VolumeLife Life)
 
     private const int LongestLabel = 100;
 
+    /// <summary>The file has <c>ImageVolumes=</c>, so its author knows what becomes of these volumes.</summary>
+    public bool IsChosen { get; init; }
+
     public bool AreLasting => Life is VolumeLife.SameImage or VolumeLife.Keep;
 
     /// <summary>Returns the declared paths at which the file mounts nothing.</summary>
@@ -62,7 +65,10 @@ public sealed record ImageVolumes(string Owner, VolumeLife Life)
     };
 
     internal static ImageVolumes Of(string owner, VolumeLife? chosen, bool isJob) =>
-        new(owner, isJob && chosen != VolumeLife.Discard ? VolumeLife.OneRun : chosen ?? VolumeLife.SameImage);
+        new(owner, isJob && chosen != VolumeLife.Discard ? VolumeLife.OneRun : chosen ?? VolumeLife.SameImage)
+        {
+            IsChosen = chosen is not null,
+        };
 
     /// <summary>Returns how the names of a path's volumes begin. The checksum keeps similar units and paths apart.</summary>
     public string StemOf(string path)

@@ -24,7 +24,7 @@ public sealed record OperationStatus(
     /// <summary>The routes that a failed deployment has left without the password of its files, or null.</summary>
     public string[]? OpenRoutes { get; init; }
 
-    /// <summary>In the answer to a request: the warnings of the rules of admission.</summary>
+    /// <summary>The outages of a drain or a reboot. A fleetd of the previous release also has warnings of admission here.</summary>
     public string[]? Warnings { get; init; }
 
     /// <summary>In the answer to a request: what the user may ignore without harm.</summary>

@@ -47,7 +47,6 @@ internal static class DeployTrial
             throw new FleetApiException(refusal);
         }
 
-        await AdmissionCheck.WarnAsync(context, verdict.Warnings);
         context.Error.Note(verdict.Notes);
     }
 

@@ -144,8 +144,8 @@ public sealed class DataWriterRulesTests
 
     [Theory]
     [InlineData("new", "", Ruling.Refused)]
-    [InlineData("new", "Once=true", Ruling.Warned)]
-    [InlineData("side", "", Ruling.Warned)]
+    [InlineData("new", "Once=true", Ruling.Noted)]
+    [InlineData("side", "", Ruling.Noted)]
     public void Only_a_new_service_would_miss_the_image_volume_of_a_removed_one(string unit, string demands, Ruling expected)
     {
         var old = _cluster.Run("db", Container("Volume=data:/d", "ImageVolumes=keep"));

@@ -7,7 +7,6 @@ public enum Ruling
 {
     Accepted,
     Noted,
-    Warned,
     Refused,
 }
 
@@ -20,11 +19,6 @@ internal static class Rulings
         {
             refusal.Says(words);
             return Ruling.Refused;
-        }
-
-        if (verdict.Warnings.Any(warning => warning.Contains(words, StringComparison.Ordinal)))
-        {
-            return Ruling.Warned;
         }
 
         return verdict.Notes.Any(note => note.Contains(words, StringComparison.Ordinal)) ? Ruling.Noted : Ruling.Accepted;

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Api.Server;
@@ -5,11 +6,12 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Etcd.Client;
+using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Tests.Fleet.Images;
 
-/// <summary>The <c>/x-images</c> of one machine on loopback, in a cluster without units.</summary>
+/// <summary>The <c>/x-images</c> of one machine on loopback, in a cluster with at most one file.</summary>
 internal sealed class ImageFleetd(string id) : IAsyncDisposable
 {
     private readonly MachineForwarder _forwarder = new(new() { Endpoints = [] });
@@ -30,6 +32,9 @@ internal sealed class ImageFleetd(string id) : IAsyncDisposable
     /// <summary>The machines that this one knows. At first it is alone.</summary>
     public MachineState[] Cluster { get; set; } = [];
 
+    /// <summary>The file of each unit that is asked for. Null: there is no such unit.</summary>
+    public UnitFile? Stored { get; set; }
+
     public async Task StartAsync()
     {
         _server = await LoopbackServer.StartAsync(AnswerAsync);
@@ -45,6 +50,13 @@ internal sealed class ImageFleetd(string id) : IAsyncDisposable
         Engine.Dispose();
     }
 
+    private static string DescribeUnit(UnitFile file)
+    {
+        var options = file.Options.Select(one => new JsonObject { ["section"] = one.Section, ["name"] = one.Name, ["value"] = one.Value });
+        return new JsonObject { ["name"] = "web.service", ["desiredState"] = "launched", ["options"] = new JsonArray([.. options]) }
+            .ToJsonString();
+    }
+
     private Task AnswerAsync(HttpContext http)
     {
         var snapshot = RegistrySnapshot.Empty with { Machines = Fleets.ClusterOf(Cluster).Machines };
@@ -54,6 +66,7 @@ internal sealed class ImageFleetd(string id) : IAsyncDisposable
         {
             "/fleet/v1/x-images" => handler.AnswerAsync(http),
             "/fleet/v1/x-availability" => http.Response.WriteAsync(availability, http.RequestAborted),
+            _ when Stored is { } file => http.Response.WriteAsync(DescribeUnit(file), http.RequestAborted),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, "unit does not exist"),
         };
     }

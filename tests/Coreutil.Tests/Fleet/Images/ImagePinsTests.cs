@@ -12,7 +12,7 @@ namespace Coreutil.Tests.Fleet.Images;
 // docs/reference/container-files.md, "Images".
 public sealed class ImagePinsTests : IAsyncLifetime
 {
-    private const string Local = "Image=localhost/web";
+    private const string Local = "Image=localhost/web\nTmpfs=/data";
 
     private readonly ImageFleetd _fleetd = new("m1");
     private readonly FakeEngine _docker = new();
@@ -82,23 +82,23 @@ public sealed class ImagePinsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("", "^WARNING: .* /data, which a new image or machine finds empty.*$")]
-    [InlineData("[X-Fleet]\nOnce=true", "^WARNING: .* each run leaves a new volume.*$")]
+    [InlineData("", "^the image of web@.service .* /data, which a new image or machine finds empty.*$")]
+    [InlineData("[X-Fleet]\nOnce=true", "^the image .* each run leaves a new volume.*$")]
     [InlineData("[X-Fleet]\nImageVolumes=same-image", "^$")]
+    [InlineData("[X-Fleet]\nSticky=false", "add ImageVolumes=same-image or discard")]
     [InlineData("Volume=own:/data", "^$")]
     [InlineData("Volume=own:/data/db:z", "outside Volume=own:/data/db:z: write Volume=own:/data:z, .*ImageVolumes=keep")]
     [InlineData("Volume=own:/data/db\n[X-Fleet]\nBackup=vault", "write Volume=own:/data, which moves its files there$")]
     [InlineData("Volume=/etc/db:/data/db:ro", "which a new image or machine finds empty")]
     [InlineData("Volume=own:/database", "which a new image or machine finds empty")]
     [InlineData("[X-Fleet]\nBackup=vault", "which its backups leave out: add Volume=NAME:/data")]
-    public async Task Data_that_the_file_does_not_keep_gets_one_warning_for_all_instances(string lines, string expected)
+    public async Task Data_that_the_file_does_not_keep_is_refused(string lines, string expected)
     {
         _fleetd.Engine.Describe("'Config': { 'Volumes': { '/data': {} } }");
 
-        await PinAsync(lines);
-        await PinAsync(lines, "web@2.service");
+        var refusal = await Record.ExceptionAsync(() => PinAsync(lines));
 
-        Assert.Matches(expected, _warnings.ToString());
+        Assert.Matches(expected, refusal?.Message ?? "");
     }
 
     [Fact]
@@ -107,20 +107,21 @@ public sealed class ImagePinsTests : IAsyncLifetime
         _fleetd.Engine.Describe("'Config': { 'Volumes': { '/var/lib/db/data': {} } }");
         var prefixed = Stored("Volume=shop-all:/var\nVolume=shop-own:/var/lib/db");
 
-        await _pins.PinAsync(Unit, prefixed, Cancel, written: Stored("Volume=all:/var\nVolume=own:/var/lib/db"));
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(
+            () => _pins.PinAsync(Unit, prefixed, Cancel, written: Stored("Volume=all:/var\nVolume=own:/var/lib/db")));
 
-        Assert.Contains("write Volume=own:/var/lib/db/data,", _warnings.ToString(), StringComparison.Ordinal);
+        Assert.Contains("write Volume=own:/var/lib/db/data,", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_later_unit_with_the_same_image_is_warned_of_its_data_too()
+    public async Task A_later_unit_with_the_same_image_is_refused_for_its_data_too()
     {
         _fleetd.Engine.Describe("'Config': { 'Volumes': { '/data': {} } }");
         await PinAsync("Volume=own:/data");
 
-        await PinAsync("", "worker.service");
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => PinAsync("", "worker.service"));
 
-        Assert.Contains("worker.service keeps data in /data", _warnings.ToString(), StringComparison.Ordinal);
+        Assert.Contains("worker.service keeps data in /data", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -134,7 +135,8 @@ public sealed class ImagePinsTests : IAsyncLifetime
         Assert.Equal(2, image.Uploads.Length);
         Assert.Equal(_pins.Parcels.Select(parcel => parcel.Sum), image.Uploads);
         Assert.Equal(["save --platform=linux/amd64 built"], _docker.CallsOf("save"));
-        Assert.Contains("keeps data in /data", _warnings.ToString(), StringComparison.Ordinal);
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => PinAsync("Image=localhost/web"));
+        Assert.Contains("keeps data in /data", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -214,7 +216,7 @@ public sealed class ImagePinsTests : IAsyncLifetime
     public async Task A_local_image_does_not_stand_for_that_of_the_registry_in_the_next_unit()
     {
         Build(_docker, "example.com/web:latest");
-        await PinAsync("Image=example.com/web\nPull=never");
+        await PinAsync("Image=example.com/web\nPull=never\nTmpfs=/data");
 
         Assert.Empty((await PinAsync("Image=example.com/web", "worker.service")).Uploads);
     }
@@ -234,13 +236,29 @@ public sealed class ImagePinsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Each_path_that_the_file_does_not_keep_gets_its_warning()
+    public async Task Each_path_that_the_file_does_not_keep_is_named()
     {
         _fleetd.Engine.Describe("'Config': { 'Volumes': { '/a': {}, '/b': {}, '/c': {} } }");
 
-        await PinAsync("Volume=own:/a\nTmpfs=/tmp\n[X-Fleet]\nImageVolumes=");
+        var refusal = await Assert.ThrowsAsync<FleetApiException>(() => PinAsync("Volume=own:/a\nTmpfs=/tmp\n[X-Fleet]\nImageVolumes="));
 
-        Assert.Matches("^.* in /b,.*\n.* in /c,.*$", _warnings.ToString());
+        Assert.Matches("^.* in /b,.*\n.* in /c,.*$", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_stored_file_with_data_that_it_does_not_keep_gets_one_note_until_its_image_changes()
+    {
+        _fleetd.Engine.Describe("'Config': { 'Volumes': { '/data': {} } }");
+        var pinned = await _pins.PinAsync(Unit, Stored("Tmpfs=/data"), Cancel);
+        _fleetd.Stored = new([.. pinned.Options.Where(option => option.Name != "Tmpfs")]);
+
+        await PinAsync("");
+        await PinAsync("");
+
+        Assert.Matches("^Note: .* keeps data in /data, .*$", _warnings.ToString());
+        var earlier = PinnedImage.Read(pinned)!.Name with { Digest = $"sha256:{new string('e', 64)}" };
+        _fleetd.Stored = new PinnedImage(earlier).AddTo(Stored(""));
+        await Assert.ThrowsAsync<FleetApiException>(() => PinAsync(""));
     }
 
     [Fact]

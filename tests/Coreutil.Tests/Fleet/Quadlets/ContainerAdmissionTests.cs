@@ -48,16 +48,28 @@ public sealed class ContainerAdmissionTests
 
     [Theory]
     [InlineData("Exec=new", "^$")]
-    [InlineData("Image=web:2", @"^warned: web.service leaves the volume fleet-volume_web-data_\w+ on Machine\(front\), because a new")]
+    [InlineData("Image=web:2", @"^refused: web.service leaves the volume fleet-volume_web-data_\w+ on Machine\(front\), because a new")]
     [InlineData("Image=web:2\n[X-Fleet]\nImageVolumes=keep", "^$")]
-    [InlineData("Volume=own:/data", "^warned: .* does not use it")]
-    [InlineData("[X-Fleet]\nImageVolumes=discard", "^warned: .* does not use it")]
-    public void A_volume_of_the_image_is_named_when_it_is_left(string lines, string expected) =>
+    [InlineData("Volume=own:/data", @"^refused: .* does not use it.*\n.* add --abandon fleet-volume_web-data_\w+$")]
+    [InlineData("Image=web:2\n[X-Fleet]\nImageVolumes=same-image", "^noted: .* a new image gets a new volume$")]
+    [InlineData("[X-Fleet]\nImageVolumes=discard", "^noted: .* does not use it")]
+    public void A_volume_of_the_image_is_left_only_if_the_file_says_so(string lines, string expected) =>
         Assert.Matches(expected, Judge(new(WithVolume(Plan("")), [Plan(lines)])));
+
+    [Fact]
+    public void A_volume_of_the_image_is_left_by_a_rollback_an_order_or_an_earlier_choice()
+    {
+        var proposal = new Proposal(WithVolume(Plan("")), [Plan("Volume=own:/data")]);
+        string volume = Plan("").Application.ImageVolumes!.StemOf("/data");
+
+        Assert.Matches("^noted: .* leaves", Judge(proposal with { IsRollback = true }));
+        Assert.Matches("^noted: .* leaves", Judge(proposal with { Abandons = [volume] }));
+        Assert.Matches("^noted: .* leaves", Judge(proposal with { Before = WithVolume(Plan("[X-Fleet]\nImageVolumes=same-image")) }));
+    }
 
     [Theory]
     [InlineData("keep", "^refused: .* which shop.service would lack")]
-    [InlineData("same-image", "^warned: .* leaves the volume")]
+    [InlineData("same-image", "^noted: .* leaves the volume")]
     public void A_rename_does_not_lose_a_kept_volume(string life, string expected)
     {
         string lines = $"Volume=files:/files\n[X-Fleet]\nImageVolumes={life}";
@@ -66,13 +78,14 @@ public sealed class ContainerAdmissionTests
     }
 
     [Fact]
-    public void A_stopped_unit_is_warned_before_it_leaves_what_it_has_kept()
+    public void A_stopped_unit_does_not_leave_what_it_has_kept()
     {
         const string Lines = "Volume=files:/files\n[X-Fleet]\nImageVolumes=keep";
         var stopped = With(Plan(Lines));
 
-        Assert.Matches("^warned: .* may leave", Judge(new(stopped, [Plan(Lines, "shop.service")]) { Removed = ["web.service"] }));
-        Assert.Matches("^warned: .* may leave", Judge(new(stopped, [Plan("Volume=files:/files")])));
+        Assert.Matches("^refused: .* may leave", Judge(new(stopped, [Plan(Lines, "shop.service")]) { Removed = ["web.service"] }));
+        Assert.Matches("^refused: .* may leave", Judge(new(stopped, [Plan("Volume=files:/files")])));
+        Assert.Matches("^noted: .* may leave", Judge(new(stopped, [Plan("Volume=files:/files\n[X-Fleet]\nImageVolumes=discard")])));
         Assert.Empty(Judge(new(stopped, [Plan($"Image=web:2\n{Lines}")])));
     }
 
@@ -96,7 +109,7 @@ public sealed class ContainerAdmissionTests
     private static string Judge(Proposal proposal)
     {
         var verdict = AdmissionRules.Judge(proposal with { Kind = ProposalKind.Deployment });
-        var texts = verdict.Warnings.Select(text => $"warned: {text}").Concat(verdict.Notes.Select(text => $"noted: {text}"));
+        var texts = verdict.Notes.Select(text => $"noted: {text}");
         return verdict.Refusal is { } refusal ? $"refused: {refusal}" : string.Concat(texts);
     }
 }

@@ -172,7 +172,7 @@ public sealed class BackupScheduleTests
         fleet.Vault.Failures[DataAction.Backup] = new("the store is away");
         fleet.Fails("data backup db", "the store is away");
         Says("the store is away", fleet.Type("data list"));
-        string list = fleet.Type($"deploy {fleet.Write("db.service", Service("Sticky=strict"))}", "data list");
+        string list = fleet.Type($"deploy {fleet.Write("db.service", Service("Backup=none"))}", "data list");
         Assert.DoesNotContain("WARNING", list, StringComparison.Ordinal);
     }
 

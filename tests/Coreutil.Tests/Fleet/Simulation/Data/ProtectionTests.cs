@@ -9,7 +9,7 @@ public sealed class ProtectionTests
 {
     [Theory]
     [SlowTest]
-    [InlineData("Sticky=true", "Backup=vault", "is no longer backed up")]
+    [InlineData("Sticky=false", "Backup=vault", "is no longer backed up")]
     [InlineData("Backup=none", "Backup=vault", "is no longer backed up")]
     [InlineData("Backup=vault", "Backup=vault\nBackupKeep=infinity", "BackupKeep=30d, instead of infinity")]
     [InlineData("Backup=vault", "Backup=vault\nBackupCalendar=hourly", "is backed up less often")]
@@ -19,15 +19,44 @@ public sealed class ProtectionTests
         using var fleet = BackupFleet.Start("BackupKeep=infinity\nBackupCalendar=hourly");
 
         Says(warning, Deploy(fleet, weak));
-        Assert.DoesNotMatch("WARNING", Deploy(fleet, strong));
+        Assert.DoesNotMatch("Note: db.service", Deploy(fleet, strong));
         Says(warning, fleet.Type("rollback"));
+    }
+
+    [Theory]
+    [InlineData("deploy")]
+    [InlineData("start --replace")]
+    public void A_file_that_loses_its_backup_is_refused_until_it_says_so(string command)
+    {
+        using var fleet = BackupFleet.Start();
+
+        fleet.Fails($"{command} {fleet.Write("db.service", Service("Sticky=true"))}", "keep that line, or write Backup=none");
+
+        fleet.Type($"{command} {fleet.Write("db.service", Service("Backup=none"))}");
+        Assert.True(fleet.Registry.Jobs["db.service"].Application.DeclinesBackup);
+    }
+
+    [Theory]
+    [InlineData("none", null)]
+    [InlineData("vault", "Backup= does not cover")]
+    public void A_unit_that_keeps_the_volumes_of_its_image_can_decline_backups(string secret, string? refusal)
+    {
+        using var fleet = BackupFleet.Start();
+        string file = fleet.Write("web.container", ScriptedFleet.ContainerText("web", "files", $"Backup={secret}\nImageVolumes=keep"));
+
+        var (exit, text) = fleet.Fleetctl($"deploy --dry-run {file}");
+
+        Assert.True(refusal is null ? exit == 0 : text.Contains(refusal, StringComparison.Ordinal), text);
     }
 
     [Fact]
     public void Ended_backups_stay_a_warning_until_the_file_confirms_it_and_can_still_be_restored()
     {
         using var fleet = BackupFleet.Start();
-        Deploy(fleet, "Sticky=true");
+        fleet.Type("destroy db");
+        Deploy(fleet, "");
+        Deploy(fleet, "Backup=vault");
+        fleet.Type("rollback");
         Says("is no longer backed up", fleet.Why("db"));
 
         Assert.DoesNotMatch("backup", Deploy(fleet, "Backup=none\nBackupKeep=2d"));
