@@ -300,7 +300,10 @@ public sealed record ApplicationSettings
             secret,
             section.One(XFleetTable.BackupCalendar) ?? CalendarSpec.TryParse("daily")!,
             section.One(XFleetTable.BackupKeep) ?? BackupSettings.DefaultKeep,
-            section.One(XFleetTable.BackupPause) ?? BackupSettings.DefaultPause);
+            section.One(XFleetTable.BackupPause) ?? BackupSettings.DefaultPause)
+        {
+            Omitted = section.All(XFleetTable.BackupOmit),
+        };
     }
 
     private static SettingError? FindMisuseOfBackup(ApplicationSettings settings, XFleetSection section)

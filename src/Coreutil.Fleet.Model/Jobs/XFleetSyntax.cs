@@ -113,5 +113,7 @@ internal static class XFleetSyntax
 
     public static string? KeyPrefix(string text) => text == "/" ? text : Key(text.TrimEnd('/'));
 
+    public static string? AbsolutePath(string text) => text is ['/', ..] && text.TrimEnd('/') is [_, ..] path ? path : null;
+
     private static bool IsShortAscii(string text) => text.Length <= LongestAddress && !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 }

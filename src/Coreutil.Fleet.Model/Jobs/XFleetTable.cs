@@ -239,6 +239,15 @@ public static class XFleetTable
         NeedsCoreutil = _ => true,
     });
 
+    public static XFleetSetting<string> BackupOmit { get; } = Add<string>(new("BackupOmit", AbsolutePath)
+    {
+        Expected = "an absolute path",
+        Count = XFleetCount.All,
+        Split = line => [Joined(line)],
+        Needs = Backup,
+        NeedsCoreutil = _ => true,
+    });
+
     public static XFleetSetting<bool?> Once { get; } = Add<bool?>(new("Once", Flag)
     {
         Expected = "true or false",

@@ -90,7 +90,7 @@ internal sealed class AppFiles(AppDesign design, IUserCluster cluster, int conne
         if (design.HasBackup)
         {
             // The real nodes of these tests have no cgroups to freeze.
-            demands[0] = "Backup=vault\nBackupCalendar=2099-01-01\nBackupKeep=7d\nBackupPause=no";
+            demands[0] = "Backup=vault\nBackupCalendar=2099-01-01\nBackupKeep=7d\nBackupPause=no\nBackupOmit=/srv/cache";
         }
 
         var tag = new Tag(Name, Role.Database, Behaviour.Good, Own("data"));

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Jobs;
@@ -7,7 +8,12 @@ namespace Coreutil.Fleet.Backups.Work;
 
 /// <summary>A link, a writable path or a volume of the image, whose files no snapshot has.</summary>
 /// <param name="HasData">A move would lose these files. Logs, sockets and the system's programs do not count.</param>
-internal sealed record Omission(string Name, bool HasData);
+internal sealed record Omission(string Name, bool HasData)
+{
+    /// <summary>The path as the unit sees it, for <c>BackupOmit=</c>. A manifest does not keep it.</summary>
+    [JsonIgnore]
+    public string? Path { get; init; }
+}
 
 /// <summary>Finds where a unit reaches beyond the data that its backup covers.</summary>
 internal sealed partial class Omissions(WorkOrder order, FileTools files)
@@ -25,6 +31,19 @@ internal sealed partial class Omissions(WorkOrder order, FileTools files)
         return result with { Warnings = [.. result.Warnings, .. warnings], Notes = [.. result.Notes, .. lines[false]] };
     }
 
+    /// <summary>Returns the error of a backup that lacks files, or null.</summary>
+    public static string? DescribeGap(Omission[] omissions)
+    {
+        if (Array.FindAll(omissions, one => one.HasData) is not [_, ..] lost)
+        {
+            return null;
+        }
+
+        var lines = lost.Select(one => $"BackupOmit={one.Path!.Replace("%", "%%", StringComparison.Ordinal)}").Distinct();
+        return PlainText.Of($"the snapshot lacks {string.Join(", and ", lost.Select(one => one.Name))}: keep these files in a "
+            + $"StateDirectory= or Volume=, or if they may be lost, add {string.Join(" and ", lines)}");
+    }
+
     /// <summary>Returns the absolute path that a link in a tree names.</summary>
     public static string Follow(string tree, string name, string target) =>
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(target, Path.GetDirectoryName(Path.Join(tree, name))!));
@@ -35,19 +54,19 @@ internal sealed partial class Omissions(WorkOrder order, FileTools files)
     /// <summary>Those with data come first.</summary>
     public async Task<Omission[]> FindAsync()
     {
-        var exits = order.ImageVolumes.Select(volume => (Name: $"the image's volume {volume.Key}", Path: volume.Value)).ToList();
+        var exits = order.ImageVolumes.Select(volume => new Exit($"the image's volume {volume.Key}", volume.Key, volume.Value)).ToList();
         var writable = _bounds.WritablePaths.Where(path => !IsInAny(path, _covered));
-        exits.AddRange(writable.Select(path => ($"the writable path {path}", (string?)path)));
+        exits.AddRange(writable.Select(path => new Exit($"the writable path {path}", path, path)));
         foreach (var (key, path) in order.Task.Data.Zip(order.Paths))
         {
             exits.AddRange(FindExits(key, path, await files.ListLinksAsync(path)));
         }
 
         var (withData, others) = (new List<Omission>(), new List<Omission>());
-        foreach (var (name, path) in exits.TakeWhile(_ => withData.Count < MostNamed))
+        foreach (var (name, seen, path) in exits.TakeWhile(_ => withData.Count < MostNamed))
         {
-            bool hasData = path is not null && await HasDataAsync(path);
-            (hasData ? withData : others).Add(new(name, hasData));
+            bool hasData = path is not null && !IsInAny(seen, _bounds.OmittedPaths) && await HasDataAsync(path);
+            (hasData ? withData : others).Add(new(name, hasData) { Path = seen });
         }
 
         Omission[] rest = exits.Count > MostNamed ? [new($"{exits.Count - MostNamed} further links or paths", HasData: false)] : [];
@@ -57,7 +76,7 @@ internal sealed partial class Omissions(WorkOrder order, FileTools files)
     private static bool IsInAny(string path, IEnumerable<string> directories) => directories.Any(one => FileTools.IsIn(path, one));
 
     /// <summary>The link of a container leads to its image or its other mounts, and never to a path of the machine.</summary>
-    private IEnumerable<(string Name, string? Path)> FindExits(string key, string path, (string Name, string Target)[] links)
+    private IEnumerable<Exit> FindExits(string key, string path, (string Name, string Target)[] links)
     {
         var mounts = _bounds.Container?.Mounts.Where(mount => order.Task.Data.Contains(mount.Value)).ToArray();
         string tree = mounts?.FirstOrDefault(mount => mount.Value == key).Key ?? path;
@@ -65,7 +84,8 @@ internal sealed partial class Omissions(WorkOrder order, FileTools files)
             from link in links
             let target = Follow(tree, link.Name, link.Target)
             where !IsInAny(target, mounts?.Select(mount => mount.Key) ?? _covered)
-            select ($"{target}, the target of the link {tree}/{link.Name}", mounts is null && !IsHarmless(target) ? target : null);
+            let onMachine = mounts is null && !IsHarmless(target) ? target : null
+            select new Exit($"{target}, the target of the link {tree}/{link.Name}", target, onMachine);
     }
 
     private async Task<bool> HasDataAsync(string path)
@@ -108,4 +128,8 @@ internal sealed partial class Omissions(WorkOrder order, FileTools files)
         """,
         RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex OfSystem();
+
+    /// <param name="Seen">The path as the unit sees it.</param>
+    /// <param name="OnMachine">Where its files are. Null if they are no data.</param>
+    private sealed record Exit(string Name, string Seen, string? OnMachine);
 }

@@ -62,7 +62,8 @@ internal sealed class Saving(WorkOrder order, WorkFolder folder, Restic restic, 
             restic.Access.Warning, await ExpireAsync(), .. order.Paths.Select(FileTools.WhyFixed),
             .. _task.Data.Select(key => FindEmptied(key, saved)),
         ];
-        return Omissions.AddTo(new() { Snapshot = saved, Warnings = [.. warnings.OfType<string>()] }, _omissions);
+        var result = new DataResult { Snapshot = saved, Warnings = [.. warnings.OfType<string>()] };
+        return Omissions.AddTo(result with { Gap = Omissions.DescribeGap(_omissions) }, _omissions);
     }
 
     private static string HashOf(string key) => UnitText.HashOf(key)[..8];

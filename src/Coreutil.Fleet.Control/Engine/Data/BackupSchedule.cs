@@ -49,6 +49,9 @@ internal sealed class BackupSchedule(ClusterState state, Func<string, SecretVers
         // A new value may name an empty store, or have a wrong password. That must not show only at the next time of the calendar.
         var record = BackupTimes.WithoutFuture(stored, now) with { Identity = _identities.Of(job) };
         bool isUntried = record.Secret is null || record.Secret != findSecret(job.Application.Backup!.Secret);
+
+        // A new file may have closed the gap of the last snapshot, whose alert must then end.
+        isUntried |= record.GapOfFile is { } hash && hash != job.Unit.Hash;
         if (record.OwedSince is null && BackupTimes.IsScheduled(job) && (isUntried || _identities.FindPredecessor(job) is not null))
         {
             record = record with { OwedSince = now };

@@ -60,13 +60,15 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
         {
             var exceeded = result.ExceedsPause ? job?.Application.Backup?.Pause : null;
             bool isBackup = _run.Request.Kind == DataRunKind.Backup;
-            return isBackup ? own with { Error = error, Fault = result.Fault, Failures = own.Failures + 1, ExceededPause = exceeded } : own;
+            var failed = own with { Error = error, Fault = result.Fault, Failures = own.Failures + 1, GapOfFile = null };
+            return isBackup ? failed with { ExceededPause = exceeded } : own;
         }
 
-        var mended = own with { Error = null, Fault = DataFault.Other, Failures = 0, ExceededPause = null };
+        var mended = own with { Error = null, Fault = DataFault.Other, Failures = 0, ExceededPause = null, GapOfFile = null };
         if (_run.Current.Action is DataAction.Backup or DataAction.FinalBackup && result.Snapshot is { } saved)
         {
             var secret = findSecret(job!.Application.Backup?.Secret ?? "");
+            mended = result.Gap is null ? mended : mended with { Error = result.Gap, GapOfFile = job.Unit.Hash };
             return mended with { LastSnapshot = saved, LastSuccess = now, OwedSince = null, Secret = secret, Warnings = result.Warnings };
         }
 
@@ -96,7 +98,9 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
         }
 
         own = own with { Run = next };
-        return next.Done == steps.Length ? own.End(error: null) : own;
+
+        // A move with --force has accepted the gap.
+        return next.Done == steps.Length ? own.End(_run.Request.Kind == DataRunKind.Backup ? result.Gap : null) : own;
     }
 
     /// <summary>The copies of other services under the same name, such as those of sibling instances, stay as they are.</summary>

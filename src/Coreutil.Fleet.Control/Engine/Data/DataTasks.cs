@@ -86,6 +86,7 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
         return new()
         {
             WritablePaths = NamedData.ReadWritablePaths(job.Name, new(UnitText.Read(job.Unit.Text))),
+            OmittedPaths = [.. job.Application.Backup?.Omitted ?? []],
             MovedPaths = [.. others.Select(key => DataPlace.Parse(key).HostPath).OfType<string>()],
             NewData = changesMachine ? [.. DataRules.PlacesOf(job).Where(place => !HasCopy(place)).Select(place => place.Key)] : [],
             IsGuarded = changesMachine && (!run.Request.IsForced || run.Request.KeepsUnknownFiles),

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Jobs.Backups;
@@ -16,4 +17,7 @@ public sealed record BackupSettings(string Secret, CalendarSpec Calendar, TimeSp
     public static readonly TimeSpan Forever = TimeSpan.MaxValue;
     public static readonly TimeSpan DefaultKeep = TimeSpan.FromDays(30);
     public static readonly TimeSpan DefaultPause = TimeSpan.FromSeconds(30);
+
+    /// <summary>The paths outside the data whose files a backup may lack.</summary>
+    public ImmutableArray<string> Omitted { get; init; } = [];
 }

@@ -6,6 +6,9 @@ public sealed record DataBounds
     /// <summary>The paths outside the data that the unit's file lets it write.</summary>
     public string[] WritablePaths { get => field ?? []; init; }
 
+    /// <inheritdoc cref="BackupSettings.Omitted"/>
+    public string[] OmittedPaths { get => field ?? []; init; }
+
     /// <summary>The paths of the other units' data in the same move.</summary>
     public string[] MovedPaths { get => field ?? []; init; }
 

@@ -25,6 +25,9 @@ public sealed record DataResult(string? Error = null)
     /// <summary>The copy has run into <c>BackupPause=</c>.</summary>
     public bool ExceedsPause { get; init; }
 
+    /// <summary>Why the new snapshot lacks some of the unit's data, or null.</summary>
+    public string? Gap { get; init; }
+
     /// <summary>What a user may want to know, although it needs no action.</summary>
     public string[] Notes { get => field ?? []; init; }
 

@@ -24,6 +24,9 @@ public sealed record BackupRecord(string Unit, int Revision = 0)
     /// <summary>The <c>BackupPause=</c> that the last backup has run into, or null.</summary>
     public TimeSpan? ExceededPause { get; init; }
 
+    /// <summary>If the last backup has saved its snapshot, and has failed only for what that lacks: the hash of the unit's file.</summary>
+    public string? GapOfFile { get; init; }
+
     /// <summary>The value with which the last backup succeeded.</summary>
     public SecretVersion? Secret { get; init; }
 

@@ -80,7 +80,9 @@ public static class BackupTimes
         var pause = TimeSpan.FromMinutes(Math.Clamp(Math.ScaleB(1, record.Failures - 1), 1, LongestRetryMinutes));
         var earliest = record.LastRun + pause;
         var due = FindDue(settings, record);
-        return record.Error is not null || due < earliest ? earliest : due;
+
+        // A snapshot with a gap is not repeated before its time, because the next one would have it too.
+        return record is { Error: not null, GapOfFile: null } || due < earliest ? earliest : due;
     }
 
     /// <summary>Returns when the engine checks the repository next, or null if that has no snapshot.</summary>

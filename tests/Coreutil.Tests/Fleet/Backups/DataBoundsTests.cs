@@ -140,12 +140,19 @@ public sealed class DataBoundsTests : IDisposable
         var result = await _store.WorkAsync(move);
         if (result.Error is null)
         {
+            Assert.Null(result.Gap);
             return result.Notes.Any(note => note.Contains(name, StringComparison.Ordinal)) ? "named" : "covered";
         }
 
         var backup = move.Task with { Bounds = move.Task.Bounds with { IsGuarded = false } };
         Assert.Matches($"would leave behind .*{name}.* --force", result.Error);
-        Assert.Matches($"leaves out .*{name}", (await _store.WorkAsync(move with { Task = backup })).Warnings[^1]);
+        var saved = await _store.WorkAsync(move with { Task = backup });
+        Assert.Matches($"leaves out .*{name}", saved.Warnings[^1]);
+        Assert.NotNull(saved.Snapshot);
+        Assert.Matches($"^the snapshot lacks .*{name}.* add BackupOmit=/", saved.Gap);
+
+        var omitting = move.Task with { Bounds = move.Task.Bounds with { OmittedPaths = [saved.Gap!.Split("BackupOmit=")[^1]] } };
+        Assert.True(await _store.WorkAsync(move with { Task = omitting }) is { Error: null, Gap: null, Notes: [_] });
         return "refused";
     }
 }

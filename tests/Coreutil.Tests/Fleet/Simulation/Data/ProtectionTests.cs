@@ -68,6 +68,35 @@ public sealed class ProtectionTests
     }
 
     [Fact]
+    public void A_backup_that_leaves_data_out_saves_the_rest_and_fails_until_the_file_accepts_that()
+    {
+        const string Lines = "BackupCalendar=yearly\n[Service]\nReadWritePaths=/srv/up";
+        using var fleet = BackupFleet.Start(Lines);
+        fleet.Vault.FilledPaths.Add("/srv/up");
+
+        var (exit, text) = fleet.Fleetctl("data backup db");
+        fleet.Pass(200);
+
+        Assert.Equal(1, exit);
+        Assert.Matches("(?s)Saved .*Error.*it lacks /srv/up", text);
+        Assert.Equal((2, fleet.Vault.Saved[^1].Snapshot), (fleet.Vault.Saved.Count, fleet.Record().LastSnapshot));
+        Assert.Equal(["FleetBackupFailed"], BackupScheduleTests.AlertsOf(fleet));
+
+        Deploy(fleet, $"Backup=vault\nBackupOmit=/srv/up/\n{Lines}");
+        fleet.Until(() => fleet.Record().Error is null);
+        Assert.Empty(BackupScheduleTests.AlertsOf(fleet));
+    }
+
+    [Fact]
+    public void A_forced_move_goes_on_without_the_data_that_its_snapshot_lacks()
+    {
+        using var fleet = BackupFleet.Start("[Service]\nReadWritePaths=/srv/up");
+        fleet.Vault.FilledPaths.Add("/srv/up");
+
+        Says("Moved db.service", fleet.Type("data move --force db m3"));
+    }
+
+    [Fact]
     public void A_secret_may_have_the_name_none()
     {
         using var fleet = new ScriptedFleet();

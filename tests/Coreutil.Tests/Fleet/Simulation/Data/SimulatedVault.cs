@@ -29,6 +29,9 @@ internal sealed class SimulatedVault(TimeProvider time)
     /// <summary>The directories that are missing on each machine.</summary>
     public HashSet<string> Vanished { get; } = [];
 
+    /// <summary>The paths outside the data that have files.</summary>
+    public HashSet<string> FilledPaths { get; } = [];
+
     public TimeSpan Pause { get; set; } = _workTime;
 
     public bool HasDownloads => _downloads.Count > 0;
@@ -62,7 +65,8 @@ internal sealed class SimulatedVault(TimeProvider time)
                     DataId = task.DataId,
                 };
                 Saved.Add((task.Unit, made, [.. disks.Select(disk => Disks.GetValueOrDefault(disk))]));
-                return new() { Snapshot = made, Snapshots = List(task.Unit) };
+                string? lacking = task.Bounds.WritablePaths.Intersect(FilledPaths).Except(task.Bounds.OmittedPaths).FirstOrDefault();
+                return new() { Snapshot = made, Snapshots = List(task.Unit), Gap = lacking is null ? null : $"it lacks {lacking}" };
             case DataAction.Verify when task.Options.IsSample:
                 return new() { Check = new() };
             case DataAction.Check or DataAction.Verify or DataAction.Download:
