@@ -42,6 +42,13 @@ public sealed class ReleasedApplicationTests
         await host.ShellAsync("/root/coreutil setup restore --address 127.0.0.1 /mnt/backups");
         await host.ShellAsync("/root/coreutil setup --ingress --acme-url https://127.0.0.1:14000/dir");
 
+        // The records of data, which 0.4.0 lacks, name their disk. No backup has its ID, so a user must confirm the files.
+        if (release != "0.4.0")
+        {
+            await host.UntilAsync($"{Fleetctl} why shop-box | grep 'on a former disk'");
+            await host.ShellAsync($"{Fleetctl} data use --force shop-box 127.0.0.1");
+        }
+
         await CompareApplicationAsync(data, host);
     }
 
