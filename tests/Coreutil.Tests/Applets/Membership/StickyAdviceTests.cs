@@ -61,8 +61,8 @@ public sealed class StickyAdviceTests : IDisposable
     [Fact]
     public void Tied_units_that_are_not_strict_keep_a_line_each()
     {
-        Deploy("db", "Sticky=true");
-        Deploy("album", "Sticky=true\nMachineOf=db.service");
+        _fleet.StartOn("m2", Service("Sticky=true"), "db");
+        _fleet.Start(Service("Sticky=true\nMachineOf=db.service", "album"), "album");
 
         Assert.Equal([LineOf("db.service"), LineOf("album.service")], LoseSecond());
 
