@@ -15,7 +15,7 @@ public sealed class AppOptionTests : IDisposable
     public AppOptionTests()
     {
         string folder = _fleet.Folder(
-            ("web@", Text("web", "Instances=2", "StateDirectory=@APP@-%i\n")),
+            ("web@", Text("web", "Instances=2\nSticky=false", "StateDirectory=@APP@-%i\n")),
             ("tick", Text("tick")),
             ("tick.timer", "[Timer]\nOnCalendar=2040-01-01\n"));
         _fleet.Type($"deploy --app shop {folder}");
