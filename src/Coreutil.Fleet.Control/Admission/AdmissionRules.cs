@@ -15,8 +15,6 @@ public static class AdmissionRules
     [
         (new OwnerRule(), ErrorCode.OtherApp),
         (new NativeFleetdRule(), ErrorCode.TooOld),
-        (new HandoverRule(), ErrorCode.DataInUse),
-        (new SuccessorRule(), ErrorCode.DataInUse),
         (new LiveDataRule(), ErrorCode.DataInUse),
         (new AppDataRule(), ErrorCode.DataInUse),
         (new FormerAppRule(), ErrorCode.OtherApp),

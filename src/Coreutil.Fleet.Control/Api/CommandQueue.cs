@@ -35,7 +35,8 @@ public sealed class CommandQueue(
     public Task AnnounceAsync(CommandTarget target, CancellationToken cancel)
     {
         ThrowIfRefused(WhyMalformed(target), ErrorCode.Invalid);
-        var ticket = new Ticket(TitleOfDeployment(target.App), Reservation.None, requester.Name) { Target = target };
+        string title = target.Kind == CommandKind.Destroy ? $"the removal of {target.App}" : TitleOfDeployment(target.App);
+        var ticket = new Ticket(title, Reservation.None, requester.Name) { Target = target };
         string name = TicketNames.Announcement(OwnId);
         return RegistryCall.RunAsync(registry.SetTicketAsync(name, ticket, _announcementTtl, isRenewal: false, cancel));
     }
@@ -50,9 +51,14 @@ public sealed class CommandQueue(
         string reason = $"a later {command}{Sender} has cancelled this command, so it has not begun";
         return CancelEarlierAsync(IsMeant, reason, cancel);
 
-        bool IsMeant(EarlierCommand earlier) =>
-            earlier.Targets.Any(other => (target.App is not null && other.App == target.App) || other.SharesUnit(target));
+        // Two users may destroy an application at the same time.
+        bool IsMeant(EarlierCommand earlier) => earlier.Targets.Where(other => (other.Kind, command) != (CommandKind.Destroy, "destroy"))
+            .Any(other => (target.App is not null && other.App == target.App) || other.SharesUnit(target));
     }
+
+    /// <summary>Returns null unless a later command has cancelled this one.</summary>
+    public string? WhyCancelled(RegistrySnapshot snapshot) =>
+        requester.TicketId is { } id ? snapshot.Tickets.GetValueOrDefault(TicketNames.Cancellation(id))?.Title : null;
 
     internal static string TitleOfDeployment(string? app) => $"a deployment of {(string.IsNullOrEmpty(app) ? "files" : app)}";
 
@@ -73,17 +79,18 @@ public sealed class CommandQueue(
     /// <summary>Keeps the commands that began before this deployment from undoing it. The caller has passed the gate.</summary>
     internal Task OvertakeAsync(CommandTarget target, CancellationToken cancel)
     {
-        string reason = $"a deployment{Sender} that began later has overtaken this one, which has therefore changed no unit. "
+        string reason = $"a deployment{Sender} that began later has overtaken this command, which therefore goes no further. "
             + "Repeat it only if it should replace that deployment";
         return CancelEarlierAsync(earlier => earlier.CouldUndo(target), reason, cancel);
     }
 
-    /// <exception cref="FleetApiException">A later command has cancelled this one.</exception>
+    /// <summary>Ends a command that a later one has cancelled, and frees its place.</summary>
+    /// <exception cref="FleetApiException">The command is cancelled.</exception>
     internal async Task ThrowIfCancelledAsync(RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        if (requester.TicketId is { } id && snapshot.Tickets.GetValueOrDefault(TicketNames.Cancellation(id)) is { Title: var reason })
+        if (WhyCancelled(snapshot) is { } reason)
         {
-            await RegistryCall.RunAsync(() => RemoveAsync(id, cancel));
+            await RegistryCall.RunAsync(() => RemoveAsync(OwnId, cancel));
             ThrowIfRefused(reason, ErrorCode.Cancelled);
         }
     }

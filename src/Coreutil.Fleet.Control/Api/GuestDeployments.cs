@@ -12,7 +12,7 @@ internal static class GuestDeployments
     /// <param name="app">The application of the command, or null.</param>
     public static Deployment? Find(Blocker blocker, string? app, RegistrySnapshot snapshot)
     {
-        var deployment = snapshot.Deployments.GetValueOrDefault(blocker.Deployment ?? 0);
+        var deployment = snapshot.OpenDeployments.FirstOrDefault(open => open.Number == blocker.Deployment);
         return deployment?.Plan.App != app && snapshot.FindPreview(deployment?.Plan.App) is not null ? deployment : null;
     }
 

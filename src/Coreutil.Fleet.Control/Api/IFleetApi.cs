@@ -116,7 +116,7 @@ public sealed class FleetApiException(string message, Exception? inner = null) :
 
     internal static FleetApiException Invalid(string reason) => new(reason) { Code = ErrorCode.Invalid };
 
-    internal static void ThrowIfRefused(string? reason, string code = ErrorCode.Conflict)
+    public static void ThrowIfRefused(string? reason, string code = ErrorCode.Conflict)
     {
         if (reason is not null)
         {

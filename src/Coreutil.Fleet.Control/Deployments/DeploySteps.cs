@@ -71,7 +71,11 @@ public static class DeploySteps
             return ([], overtaking);
         }
 
-        state = state with { Handovers = ClusterState.HandoversOf(steps) };
+        state = state with
+        {
+            Handovers = ClusterState.HandoversOf(steps),
+            Planned = [.. steps.Select(step => (jobs[step.Unit], step.Renames?.Unit))],
+        };
         var planned = state with { Jobs = WithoutRenamed(jobs.ToImmutable(), overrides) };
         if (Forecast.FindLoss(state, planned, overrides.Removed) is { } loss)
         {

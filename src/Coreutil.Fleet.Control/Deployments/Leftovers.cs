@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -47,23 +48,13 @@ internal static class Leftovers
     }
 
     /// <summary>Returns the units that a restore has kept, and that no deployment has seen healthy since.</summary>
-    public static HashSet<string> FindUnproven(RegistrySnapshot snapshot)
-    {
-        var unproven = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var (_, plan, progress) in snapshot.Deployments.Values)
-        {
-            if (progress.Phase == OperationPhase.Done)
-            {
-                unproven.ExceptWith(plan.Files?.Keys ?? plan.Steps.Select(step => step.Unit));
-            }
-            else
-            {
-                unproven.UnionWith(FindKept(plan, snapshot.Jobs));
-            }
-        }
-
-        return unproven;
-    }
+    public static HashSet<string> FindUnproven(RegistrySnapshot snapshot) =>
+    [
+        .. from app in AppRecords.Of(snapshot).Values
+           from unit in app.Unproven
+           where snapshot.Jobs.TryGetValue(unit, out var job) && (job.App ?? "") == app.Name
+           select unit,
+    ];
 
     /// <summary>True if a unit that has its file already needs a step all the same.</summary>
     public static bool NeedsCheck(Job job, ClusterState state, bool isUnproven)

@@ -376,7 +376,7 @@ public sealed class EngineLoop(
         var state = ClusterState.Of(snapshot, late.Keys) with { Fencing = fencing };
         if (!isSame)
         {
-            if (await Writes.MarkDeployedAsync(snapshot, cancel) || !await Data.CatchUpAsync(planner, state, cancel))
+            if (await Writes.RecordResultsAsync(snapshot, cancel) || !await Data.CatchUpAsync(planner, state, cancel))
             {
                 // The new records are a change, which starts the next pass at once.
                 _decidedFor = null;

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Engine;
@@ -26,6 +27,9 @@ public sealed record EngineSettings
     /// and shorter than the time between a missed heartbeat and the fence.
     /// </summary>
     public TimeSpan NoticedOutage => AgentTtl * 0.3 > Interval * 3 ? AgentTtl * 0.3 : Interval * 3;
+
+    /// <summary>A simulation keeps fewer, which shows each rule that depends on the history.</summary>
+    public int KeptDeployments { get; init; } = Deployment.Kept;
 
     public IPassWitness? Witness { get; init; }
 

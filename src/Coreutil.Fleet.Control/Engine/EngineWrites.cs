@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Migrations.History;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 using Microsoft.Extensions.Logging;
@@ -98,17 +100,32 @@ internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, T
     public Task MarkDataAsync(KeyValuePair<string, string>[] marks, CancellationToken cancel) =>
         WriteAllAsync(marks, async mark => Note(await registry.MarkDataAsync(mark.Key, mark.Value, cancel)), cancel);
 
-    /// <summary>Carries out <see cref="DeployedUnits"/>. Returns true if that has outdated the snapshot.</summary>
-    public async Task<bool> MarkDeployedAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    /// <summary>Stores the results of the deployments that have ended. Returns true if that has outdated the snapshot.</summary>
+    public async Task<bool> RecordResultsAsync(RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        if (DeployedUnits.FindUnread(snapshot) is not [_, ..] unread)
+        var concerned = AppRecords.FindUnrecorded(snapshot).Select(deployment => deployment.Plan.App ?? "").ToHashSet();
+        if (concerned.Count == 0)
         {
             return false;
         }
 
-        await WriteAllAsync(DeployedUnits.FindUnmarked(unread, snapshot), name => registry.MarkDeployedAsync([name], cancel), cancel);
-        await WriteAllAsync(unread, async one => Note(await registry.NoteMarkedUnitsAsync(one.Number, cancel)), cancel);
+        // A deployment's own record comes last, so another leader repeats all other writes.
+        var apps = AppRecords.Of(snapshot).Values.ToLookup(app => concerned.Contains(app.Name));
+        await WriteAllAsync(DeployedUnits.FindUnmarked(snapshot), name => registry.MarkDeployedAsync([name], cancel), cancel);
+        await WriteAllAsync(apps[false], StoreAsync, cancel);
+        await WriteAllAsync(apps[true], StoreAsync, cancel);
         return true;
+
+        async Task StoreAsync(AppRecord app)
+        {
+            string? known = OperationJson.WriteApp(snapshot.Apps.GetValueOrDefault(app.Name));
+            var wanted = AppCleanup.Tidy(app, snapshot);
+            if (OperationJson.WriteApp(wanted) != known)
+            {
+                // A command's write starts another pass, which then adds to it.
+                Note(await registry.ChangeAppAsync(app.Name, found => OperationJson.WriteApp(found) == known ? wanted : found, cancel));
+            }
+        }
     }
 
     /// <summary>Makes the next pass wait until the snapshot contains the write with this index.</summary>

@@ -74,6 +74,11 @@ public sealed class LateMachines(TimeSpan grace, TimeSpan settling, TimeSpan win
         {
             _guarded.UnionWith(vanished);
         }
+        else if (now < _settledAt)
+        {
+            // An outage of the store expires all objects, so the first machine to register again finds the others missing.
+            _guarded.RemoveWhere(id => _missing[id] >= _settledAt - settling);
+        }
 
         foreach (string forgotten in _missing.Keys.Except(vanished).ToArray())
         {

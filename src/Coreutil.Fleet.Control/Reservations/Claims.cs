@@ -85,9 +85,6 @@ internal static class Claims
         return mayConflict ? Reservation.Of([.. claims, .. units, _cluster]) : Reservation.None;
     }
 
-    public static bool HasSecret(Reservation reservation, string name) =>
-        reservation.Claims.ContainsKey(Secret(name, isChanged: false).Resource);
-
     /// <summary>For the first value of a secret, and for its removal.</summary>
     public static Reservation OfSecrets(IEnumerable<string> names, bool isRemoval)
     {

@@ -109,6 +109,7 @@ public static class Schedule
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
             _ when WhyHeld(job, state, board) is { } reason => reason,
             _ when job.Application.MissingSecret is { } secret => SecretVersion.WhyMissing(secret),
+            _ when fitting == 0 && WriterRule.FindObstacle(job, machineId: null, state, board) is { } writer => writer,
             _ when FindWaitForData(job, state, board) is { } wait => $"it {wait}",
             _ when machines.IsEmpty => "no machine is registered",
             _ when fitting == 0 => "no machine fits",
@@ -133,7 +134,7 @@ public static class Schedule
     internal static DataWait? FindWaitForData(Job job, ClusterState state, Board board)
     {
         var data = new DataPull(job, state, board);
-        if (data.IsFree || Choose(job, state, board) is not null)
+        if (data.IsFree || Choose(job, state, board) is not null || WriterRule.FindObstacle(job, machineId: null, state, board) is not null)
         {
             return null;
         }
@@ -282,6 +283,11 @@ public static class Schedule
             return "its fleetd has ended";
         }
 
+        if (job.TargetMachine is null && WriterRule.FindObstacle(job, machine.Id, state, board) is { } writer)
+        {
+            return writer;
+        }
+
         // A rename moves nothing, so it also works on a drained machine.
         if (state.Handovers.TryGetValue(job.Name, out string? home))
         {
@@ -352,7 +358,8 @@ public static class Schedule
         }
 
         // A record can change without any machine.
-        var best = data.IsFree ? misfits.Choose(job, board, Fits) : data.ChooseOther(board, Fits);
+        bool hasNoData = data.IsFree && !WriterRule.PlacesOf(job).Any();
+        var best = hasNoData ? misfits.Choose(job, board, Fits) : data.ChooseOther(board, Fits);
         if (best is not null)
         {
             return new(job.Name, best.Id, $"least loaded machine that fits, with {board.On(best.Id).Count} units");
@@ -434,7 +441,8 @@ public static class Schedule
     private static bool CanReturn(Job job, string machineId, ClusterState state, Board board) =>
         state.Move?.Takes(job.Name, machineId) != true && state.WhyTransferred(job, machineId) is null
         && board.Machines.TryGetValue(machineId, out var machine) && machine.LeavesWith?.Contains(job.Name) != false
-        && (board.On(machineId).FindObstacle(job) ?? Ties.FindElsewhere(job, machineId, board)) is null;
+        && (board.On(machineId).FindObstacle(job) ?? Ties.FindElsewhere(job, machineId, board)) is null
+        && (state.IsSettling || WriterRule.FindObstacle(job, machineId, state, board) is null);
 
     /// <summary>Returns why a job must wait for its previous machine, or null.</summary>
     private static string? WhyHeld(Job job, ClusterState state, Board board) => state.HoldersOf(job.Name).ToArray() switch
@@ -474,6 +482,11 @@ public static class Schedule
         if (board.Machines.IsEmpty)
         {
             return "no machine is registered";
+        }
+
+        if (WriterRule.FindObstacle(job, machineId: null, state, board) is { } writer)
+        {
+            return writer;
         }
 
         if (FindWaitForData(job, state, board) is { } wait)

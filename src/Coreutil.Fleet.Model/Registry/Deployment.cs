@@ -37,10 +37,6 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     [JsonIgnore]
     public ImmutableDictionary<string, string> PrunedRuns { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>An engine has made sure that the units of this deployment have <see cref="Job.IsDeployed"/>.</summary>
-    [JsonIgnore]
-    public bool HasMarkedUnits { get; init; }
-
     /// <summary>The steps that are being carried out, or undone.</summary>
     [JsonIgnore]
     public ImmutableArray<DeployStep> Batch =>
@@ -64,6 +60,10 @@ public sealed record Deployment(int Number, DeployPlan Plan, DeployProgress Prog
     /// <summary>The command that aborts this deployment. It does nothing once that has ended.</summary>
     [JsonIgnore]
     public string AbortHint => Hint.ForApp(Plan.App, "rollback --abort", $"{Number}");
+
+    /// <summary>True if a unit has the new file of one of the steps.</summary>
+    public bool HasNewFiles(RegistrySnapshot snapshot) =>
+        Plan.Steps.Any(step => step.From != step.To && snapshot.Jobs.GetValueOrDefault(step.Unit)?.Unit.Hash == step.To);
 }
 
 /// <summary>The steps of a deployment. Between two batches the engine may reorder the steps that are still to do, and add some.</summary>
@@ -129,8 +129,8 @@ public sealed record DeployPlan(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsOfPreview { get; init; }
 
-    /// <summary>All that <c>--share</c> has named for a permanent application, also in its earlier deployments.</summary>
-    public string[]? Shares { get; init; }
+    /// <summary>The <see cref="Applications.AppRecord.Id"/> of that application. Null unless the command has written the record.</summary>
+    public string? AppId { get; init; }
 
     /// <summary>The units that are destroyed when all steps have succeeded.</summary>
     public DeployRemoval[] Removals { get => field ?? []; init; }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
@@ -98,8 +99,23 @@ public sealed partial class EtcdRegistry
     public Task RestoreRunsAsync(string name, string record, CancellationToken cancel) =>
         SwapAsync(paths.Runs(name), text => text is null, record, cancel);
 
-    public Task ForgetRunsAsync(IEnumerable<int> deployments, CancellationToken cancel) =>
-        Task.WhenAll(deployments.Select(number => TryDeleteAsync(paths.PrunedRuns(number), new(IsRecursive: true), cancel)));
+    public async Task<ulong> ChangeAppAsync(string app, Func<AppRecord?, AppRecord?> change, CancellationToken cancel)
+    {
+        while (true)
+        {
+            var found = await keys.FindAsync(paths.AppRecord(app), cancel);
+            string? wanted = OperationJson.WriteApp(change(OperationJson.ReadApp(app, found?.Value)));
+            if (wanted == found?.Value)
+            {
+                return 0;
+            }
+
+            if (await keys.SwapAsync(paths.AppRecord(app), found, wanted, cancel) is > 0 and var index)
+            {
+                return index;
+            }
+        }
+    }
 
     public Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel) =>
         keys.SetAsync(paths.Repairs(name), JsonSerializer.Serialize(record, OperationJson.Default.RepairRecord), new(_repairTtl), cancel);

@@ -61,19 +61,6 @@ public sealed partial class EtcdRegistry
             _ => Task.CompletedTask,
         };
 
-    public async Task<ulong> NoteMarkedUnitsAsync(int deployment, CancellationToken cancel)
-    {
-        var written = await keys.SetAsync(paths.MarkedUnits(deployment), "true", new(), cancel);
-
-        // A later deployment may just have removed this one from the history.
-        if (await keys.FindAsync(paths.DeployPlan(deployment), cancel) is null)
-        {
-            await ForgetDeploymentsAsync([deployment], cancel);
-        }
-
-        return written.Node.ModifiedIndex;
-    }
-
     public Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel) => SwapAsync(
         paths.DeployProgress(deployment.Number),
         text => OperationJson.ReadProgress(text) == deployment.Progress,

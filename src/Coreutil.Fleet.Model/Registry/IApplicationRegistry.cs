@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
@@ -41,8 +42,9 @@ public interface IApplicationRegistry
     /// <summary>Writes such a record back before its unit is created. It never replaces another record.</summary>
     Task RestoreRunsAsync(string name, string record, CancellationToken cancel);
 
-    /// <summary>Removes all such records of these deployments.</summary>
-    Task ForgetRunsAsync(IEnumerable<int> deployments, CancellationToken cancel);
+    /// <summary>Changes the record of an application with compare-and-swap. Returns the index of the write, or 0 if it needs none.</summary>
+    /// <param name="change">Gets the record anew if another writer has come between. Null stands for no record.</param>
+    Task<ulong> ChangeAppAsync(string app, Func<AppRecord?, AppRecord?> change, CancellationToken cancel);
 
     /// <summary>Records for a day which machines a failing unit has left.</summary>
     Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel);

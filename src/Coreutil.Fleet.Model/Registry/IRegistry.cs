@@ -91,9 +91,6 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Gives a new instance the application and the mark of its template, so that it keeps them without the template.</summary>
     Task InheritAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel);
 
-    /// <summary>Sets <see cref="Deployment.HasMarkedUnits"/>, and returns the index.</summary>
-    Task<ulong> NoteMarkedUnitsAsync(int deployment, CancellationToken cancel);
-
     /// <summary>Returns the index of the write, or 0 if the deployment has another progress by now.</summary>
     Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel);
 

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 
@@ -13,6 +14,7 @@ namespace Coreutil.Fleet.Registry;
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(DeployPlan))]
+[JsonSerializable(typeof(AppRecord))]
 [JsonSerializable(typeof(Preview))]
 [JsonSerializable(typeof(DeployProgress))]
 [JsonSerializable(typeof(Operation))]
@@ -98,6 +100,24 @@ public sealed partial class OperationJson : JsonSerializerContext
         TryRead(text, Default.BackupRecord) is { IsWhole: true } record && record.Unit == unit ? record : null;
 
     public static string WriteClusterBackup(ClusterBackupState state) => JsonSerializer.Serialize(state, Default.ClusterBackupState);
+
+    /// <summary>A damaged record counts as none, so the engine makes it anew from the history.</summary>
+    public static AppRecord? ReadApp(string name, string? text)
+    {
+        if (TryRead(text, Default.AppRecord) is not { } app || app.Name != name)
+        {
+            return null;
+        }
+
+        IEnumerable<object?>[] lists =
+        [
+            app.Files.Values, app.GoodFiles.Values, app.Shares, app.Unproven, app.Switched, app.PassedFiles, app.TriedSecrets, app.Renames,
+            app.PrunedRuns,
+        ];
+        return lists.Any(list => list.Contains(null)) ? null : app;
+    }
+
+    public static string? WriteApp(AppRecord? app) => app is null ? null : JsonSerializer.Serialize(app, Default.AppRecord);
 
     public static Preview? ReadPreview(string? text) => TryRead(text, Default.Preview);
 

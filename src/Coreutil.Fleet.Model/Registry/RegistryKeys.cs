@@ -8,6 +8,9 @@ namespace Coreutil.Fleet.Registry;
 /// </summary>
 public sealed class RegistryKeys(string prefix)
 {
+    /// <summary>Names the record of the deployments without an application. No application's name begins like that.</summary>
+    public const string WithoutApp = "-";
+
     public string Root { get; } = "/" + prefix.Trim('/');
 
     /// <summary>The root as a directory. A user of etcd 3 may have rights only for the keys below it.</summary>
@@ -66,6 +69,8 @@ public sealed class RegistryKeys(string prefix)
 
     /// <summary>Exists from just before the machine is taken down until the cluster has recovered.</summary>
     public string Baseline(string machineId) => $"{Baselines}/{machineId}";
+
+    public string AppRecord(string app) => $"{Root}/x-apps/{(app.Length == 0 ? WithoutApp : app)}";
 
     public string Previews => $"{Root}/x-previews";
 
@@ -204,12 +209,7 @@ public sealed class RegistryKeys(string prefix)
     public string DeployProgress(int number) => $"{Deployment(number)}/progress";
 
     /// <summary>The last value of <see cref="Runs"/> of a unit that the deployment has removed.</summary>
-    public string PrunedRuns(int number, string name) => $"{PrunedRuns(number)}/{name}";
-
-    public string PrunedRuns(int number) => $"{Deployment(number)}/runs";
-
-    /// <inheritdoc cref="Registry.Deployment.HasMarkedUnits"/>
-    public string MarkedUnits(int number) => $"{Deployment(number)}/marked";
+    public string PrunedRuns(int number, string name) => $"{Deployment(number)}/runs/{name}";
 
     public string Unit(string hash) => $"{Units}/{hash}";
 

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units;
@@ -100,7 +101,10 @@ public sealed record RegistrySnapshot
     /// <inheritdoc cref="RegistryKeys.NewerUnits"/>
     public bool HasNewerUnits { get; init; }
 
-    /// <summary>The latest deployments by number.</summary>
+    /// <summary>The stored records of applications by name. Rules ask <c>AppRecords</c>, which adds the latest results.</summary>
+    public ImmutableSortedDictionary<string, AppRecord> Apps { get; init; } = Sorted<AppRecord>();
+
+    /// <summary>The latest deployments by number. The finished ones are only a log, so no rule may depend on them.</summary>
     public ImmutableSortedDictionary<int, Deployment> Deployments { get; init; } = ImmutableSortedDictionary<int, Deployment>.Empty;
 
     /// <summary>The deployments that are under way, oldest first.</summary>
@@ -164,13 +168,6 @@ public sealed record RegistrySnapshot
     public Preview? FindPreviewOf(Job job) => FindPreview(job.App ?? job.Requirements.RunsFor);
 
     public bool IsOfPreview(Job job) => !Previews.IsEmpty && FindPreviewOf(job) is not null;
-
-    /// <summary>Returns what <c>--share</c> has named for an application. A new preview inherits none of that.</summary>
-    public string[] SharesOf(string? app)
-    {
-        var latest = Deployments.Values.LastOrDefault(one => one.Plan.App == app && one.Plan.Shares is not null);
-        return (FindPreview(app) is { } preview ? preview.Shares : latest?.Plan.Shares) ?? [];
-    }
 
     public StoredUnit? FindFile(string? hash) =>
         UnitFiles.TryGetValue(hash ?? "", out string? value) && RegistryJson.ReadUnit(value) is { } text ? new(hash!, text) : null;

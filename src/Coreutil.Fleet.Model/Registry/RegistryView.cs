@@ -164,6 +164,7 @@ internal sealed class RegistryView
         var restarts = _snapshot.Restarts.ToBuilder();
         var operations = _snapshot.Operations.ToBuilder();
         var tickets = _snapshot.Tickets.ToBuilder();
+        var apps = _snapshot.Apps.ToBuilder();
         var previews = _snapshot.Previews.ToBuilder();
         var assignments = _snapshot.Assignments.ToBuilder();
         var secrets = _snapshot.Secrets.ToBuilder();
@@ -236,6 +237,10 @@ internal sealed class RegistryView
                 case "x-tickets":
                     Put(tickets, branch.Name, ReadTicket(leaves.GetValueOrDefault("")));
                     break;
+                case "x-apps":
+                    string app = branch.Name == RegistryKeys.WithoutApp ? "" : branch.Name;
+                    Put(apps, app, OperationJson.ReadApp(app, leaves.GetValueOrDefault("").Value));
+                    break;
                 case "x-previews":
                     Put(previews, branch.Name, ReadPreview(leaves));
                     break;
@@ -299,6 +304,7 @@ internal sealed class RegistryView
             Restarts = restarts.ToImmutable(),
             Operations = operations.ToImmutable(),
             Tickets = tickets.ToImmutable(),
+            Apps = apps.ToImmutable(),
             Previews = previews.ToImmutable(),
             Secrets = secrets.ToImmutable(),
             Certificates = certificates.ToImmutable(),
@@ -329,11 +335,7 @@ internal sealed class RegistryView
         const string Runs = "runs/";
         var runs = leaves.Where(leaf => leaf.Key.StartsWith(Runs, StringComparison.Ordinal));
         var read = OperationJson.ReadDeployment(number, leaves.GetValueOrDefault("plan").Value, leaves.GetValueOrDefault("progress").Value);
-        return read with
-        {
-            PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value),
-            HasMarkedUnits = leaves.ContainsKey("marked"),
-        };
+        return read with { PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value) };
     }
 
     private static Preview? ReadPreview(Dictionary<string, MirroredKey> leaves)

@@ -65,6 +65,9 @@ public sealed record ClusterState(
     /// <summary>The steps of all those deployments. No unit has steps in two of them.</summary>
     public IEnumerable<DeployStep> DeploySteps => Deployments.SelectMany(deployment => deployment.Plan.Steps);
 
+    /// <summary>The units as a deployment will leave them that is only being planned, each with its old name if it is renamed.</summary>
+    public IEnumerable<(Job Job, string? FormerName)> Planned { get; init; } = [];
+
     public ImmutableSortedDictionary<string, Ticket> Tickets { get; init; } = RegistrySnapshot.Empty.Tickets;
 
     /// <inheritdoc cref="RegistrySnapshot.FindPreviewOf"/>

@@ -57,7 +57,7 @@ public sealed class DataPull
         return WhyBarred(job, machineId, state);
     }
 
-    /// <summary>A new file of a placed unit can name data that is elsewhere. A copy that the unit has already never bars it.</summary>
+    /// <summary>A placed unit can get a file whose data is elsewhere, or be started after another one has become its writer.</summary>
     public static string? WhyBarred(Job job, string machineId, ClusterState state)
     {
         if (state.IsSettling)
@@ -67,7 +67,7 @@ public sealed class DataPull
 
         var views = DataView.PlacesOf(job).Where(IsNew).Select(place => new DataView(job, place, state));
         var missed = views.FirstOrDefault(view => view.IsStrict && view.IsAwayOn(machineId) && !HasOwnerThere(view));
-        return missed is null ? null : DataTexts.Where(missed, state);
+        return missed is null ? WriterRule.WhySecond(job, machineId, state) : DataTexts.Where(missed, state);
 
         // A unit without a record must not restart just because it, or another user of its data, becomes strict.
         bool IsNew(DataPlace place)

@@ -70,7 +70,11 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
                 continue;
             }
 
-            Array.ForEach(DataView.PlacesOf(job), place => RecordUse(job, job.TargetMachine!, place));
+            foreach (var place in DataView.PlacesOf(job))
+            {
+                RecordUse(job, job.TargetMachine!, place);
+                RecordWriter(job, job.TargetMachine!, place);
+            }
         }
     }
 
@@ -161,6 +165,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
             IsFirst = standing == DataStanding.BegunEmpty && there is [] && canLook && State.StateOf(job, machineId) is null,
             HadFiles = there.Any(other => other is { IsUnchosen: true, HadFiles: true }),
             KeepsName = keepsName,
+            SharesWith = earlier?.SharesWith,
         };
 
         // A preview only borrows the data of another application, which must find its own record when it returns.
@@ -172,6 +177,35 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         bool IsGuestOrSibling(DataUse other) => other.Role == DataRole.Guest || DataView.AreSiblings(other.Unit, job.Name);
 
         bool IsLeft(DataUse other) => !view.IsKept && !other.IsPlaced && other.Machine != machineId && view.Uses.Contains(other);
+    }
+
+    /// <summary>The engine bars each new rival, so one that writes beside a recorded use has done so before that rule, or on purpose.</summary>
+    private void RecordWriter(Job job, string machineId, DataPlace place)
+    {
+        if (DataView.RoleOf(job, place) != DataRole.Owner)
+        {
+            return;
+        }
+
+        bool isWriter = WriterRule.PlacesOf(job).Contains(place);
+        var writers = isWriter ? WriterRule.FindRecordedWriters(place, State) : [];
+        var rule = WriterRule.Of(State);
+        var rivals = writers.Where(other => rule.AreRivals(job, other.Job, place)).ToLookup(other => other.Job.Name, other => other.Job);
+        string[] services = [.. rivals.Select(rival => rival.First().Service).Distinct()];
+        Set(place, UsesOf(place).Select(Update));
+
+        DataUse Update(DataUse use)
+        {
+            if (use.Unit == job.Name && use.Machine == machineId)
+            {
+                return Share(use, services) with { IsStopped = job.IsStopped };
+            }
+
+            return use.IsPlaced && rivals.Contains(use.Unit) ? Share(use, [job.Service]) : use;
+        }
+
+        static DataUse Share(DataUse use, string[] services) =>
+            services is [] ? use : use with { SharesWith = string.Join(' ', (use.SharesWith?.Split(' ') ?? []).Union(services)) };
     }
 
     /// <summary>A renamed service takes the place of its old name, whose settings must not bind the data any more.</summary>

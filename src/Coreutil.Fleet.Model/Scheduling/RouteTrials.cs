@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -25,8 +26,7 @@ public static class RouteTrials
         var steps = plan.Steps.Where(step => step.Target == TargetState.Launched && routed.Contains(step.Unit));
 
         // A new secret is to blame for an error only if the unit's present file has passed.
-        var done = snapshot.Deployments.Values.Where(one => one.Progress.Phase == OperationPhase.Done);
-        var passed = done.SelectMany(one => one.Plan.TrialFiles ?? []).ToHashSet();
+        var passed = AppRecords.Of(snapshot).Values.SelectMany(app => app.PassedFiles).ToHashSet();
         string[] files = [.. steps.Where(IsTried).Select(step => step.To).Distinct()];
         return files.Length == 0 ? null : files;
 

@@ -4,6 +4,7 @@ using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Remarks;
@@ -36,19 +37,28 @@ internal static class DestroyCommand
         app.AddTo(command);
         command.SetAction((parsed, cancel) => session.RunAsync(
             parsed,
-            api => DestroyAsync(api, parsed, cancel),
+            api => DestroyInTurnAsync(api, parsed, cancel),
             message => $"Error destroying units: {message}",
             cancel));
         return command;
 
+        Task<int> DestroyInTurnAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
+        {
+            if (app.Read(parsed) is not { } name || parsed.GetRequiredValue(units).Length > 0)
+            {
+                return DestroyAsync(api, parsed, cancel);
+            }
+
+            var target = new CommandTarget(name) { Kind = CommandKind.Destroy };
+            return new WaitingLine(api, session.Context).KeepPlaceAsync(target, DestroyWholeAsync, cancel);
+
+            async Task<int> DestroyWholeAsync() =>
+                await IsOnlyAwaitedAsync(api, session.Context, name, cancel) ? ExitCode.Success : await DestroyAsync(api, parsed, cancel);
+        }
+
         async Task<int> DestroyAsync(IFleetApi api, ParseResult parsed, CancellationToken cancel)
         {
             string[] words = parsed.GetRequiredValue(units);
-            if (app.Read(parsed) is { } name && words.Length == 0 && await IsOnlyAwaitedAsync(api, session.Context, name, cancel))
-            {
-                return ExitCode.Success;
-            }
-
             if (await app.FindAsync(api, parsed, cancel) is { } own)
             {
                 await CancelEarlierAsync(api, session.Context, words.Length == 0 ? [] : [.. own.Select(words)], cancel);

@@ -62,7 +62,7 @@ internal static class RollbackCommand
             return await UndoAsync(api, context, deployment, word, request, onlyAborts, cancel);
         }
 
-        var target = new CommandTarget(deployment.Plan.App ?? "");
+        var target = new CommandTarget(deployment.Plan.App ?? "") { Kind = CommandKind.Rollback };
         return await new WaitingLine(api, context).KeepPlaceAsync(target, CancelEarlierAndUndoAsync, cancel);
 
         async Task<int> CancelEarlierAndUndoAsync()

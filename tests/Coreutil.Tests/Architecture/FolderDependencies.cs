@@ -41,6 +41,13 @@ internal static class FolderDependencies
         return [.. path.Select(folder => uses[folder].First(other => uses.ContainsKey(other.Key)).Value)];
     }
 
+    /// <summary>Returns the names of the outermost types whose code calls the method.</summary>
+    public static IEnumerable<string> FindCallers(Assembly assembly, MethodInfo called) =>
+        from type in assembly.GetTypes()
+        from method in type.GetMembers(All).OfType<MethodBase>()
+        where method.GetMethodBody() is not null && MembersUsedBy(method).Contains(called)
+        select type.FullName!.Split('+')[0].Split('.')[^1];
+
     /// <summary>The commands of an applet belong to its folder, because the applet is the list of its commands.</summary>
     private static string FolderOf(Type type) =>
         type.Namespace!.Split('.') is ["Coreutil", "Applets", var applet, ..] ? $"Coreutil.Applets.{applet}" : type.Namespace!;
@@ -91,17 +98,21 @@ internal static class FolderDependencies
             yield return variable.LocalType;
         }
 
-        Type[]? ofType = method.DeclaringType is { IsGenericType: true } generic ? generic.GetGenericArguments() : null;
-        Type[]? ofMethod = method.IsGenericMethod ? method.GetGenericArguments() : null;
-        foreach (int token in TokensOf(body.GetILAsByteArray()!))
+        foreach (var member in MembersUsedBy(method))
         {
-            var member = method.Module.ResolveMember(token, ofType, ofMethod);
             yield return member as Type ?? member?.DeclaringType;
             foreach (var argument in member is MethodInfo { IsGenericMethod: true } called ? called.GetGenericArguments() : [])
             {
                 yield return argument;
             }
         }
+    }
+
+    private static IEnumerable<MemberInfo?> MembersUsedBy(MethodBase method)
+    {
+        Type[]? ofType = method.DeclaringType is { IsGenericType: true } generic ? generic.GetGenericArguments() : null;
+        Type[]? ofMethod = method.IsGenericMethod ? method.GetGenericArguments() : null;
+        return TokensOf(method.GetMethodBody()!.GetILAsByteArray()!).Select(token => method.Module.ResolveMember(token, ofType, ofMethod));
     }
 
     /// <summary>Returns the references to types, methods and fields in the code of a method.</summary>

@@ -2,6 +2,7 @@ using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Operations;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
@@ -137,8 +138,11 @@ internal sealed partial class SketchedCluster
     }
 
     /// <summary>Records that a unit has had data such as <c>state:db</c> on m1.</summary>
-    public void RecordUse(string data, string unit, string? app = null) =>
-        RecordUse(data, new DataUse("m1", UnitName.Mangle(unit), DataStanding.Current, DataRole.Owner, DateTimeOffset.UnixEpoch, App: app));
+    public void RecordUse(string data, string unit, string? app = null, string? sharesWith = null)
+    {
+        var use = new DataUse("m1", UnitName.Mangle(unit), DataStanding.Current, DataRole.Owner, DateTimeOffset.UnixEpoch, App: app);
+        RecordUse(data, use with { SharesWith = sharesWith });
+    }
 
     public void RecordUse(string data, DataUse use)
     {
@@ -153,6 +157,9 @@ internal sealed partial class SketchedCluster
         var plan = new DeployPlan(DateTimeOffset.UnixEpoch, Pace, [.. steps], KnownIndex: _index);
         return Set(new Deployment(Registry.Deployments.Count + 1, plan, new(phase, Applied: steps.Length, Checked: 0)));
     }
+
+    /// <summary>Stores the results of the finished deployments, as the engine does.</summary>
+    public void RecordResults() => Registry = Registry with { Apps = AppRecords.Of(Registry) };
 
     public Verdict Judge(ProposalKind kind, params Job[] changed) =>
         AdmissionRules.Judge(new(Registry, changed) { Kind = kind, App = changed[0].App });

@@ -22,6 +22,9 @@ internal sealed class AppFiles(AppDesign design, IUserCluster cluster, int conne
 
     public UserFile[] Files { get; private set; } = [];
 
+    /// <summary>The last version of each file that the directory has had, and lacks now.</summary>
+    public UserFile[] Former { get; private set; } = [];
+
     private bool IsDatabaseTemplate => design.HasShards || design.IsDatabaseTemplate;
 
     private string FirstDatabase => $"{Own(design.Database)}{(IsDatabaseTemplate ? "@1" : "")}.service";
@@ -33,6 +36,7 @@ internal sealed class AppFiles(AppDesign design, IUserCluster cluster, int conne
     {
         var before = Files;
         Files = [.. Compose().Select(WithVersion)];
+        Former = [.. before.Concat(Former).ExceptBy(Files.Select(file => file.Name), file => file.Name)];
         Array.ForEach(Directory.CreateDirectory(Folder).GetFiles(), file => file.Delete());
         Array.ForEach(Files, file => File.WriteAllText(Path.Combine(Folder, file.Name), file.Content));
         return [.. Files.Except(before)];

@@ -20,8 +20,15 @@ internal interface IUserCluster
     /// <summary>True if the machines come back after <c>fleetctl reboot</c>.</summary>
     bool CanReboot => false;
 
+    /// <summary>True if a command can sleep between two of its requests.</summary>
+    bool CanSleep => false;
+
     /// <summary>Runs fleetctl, and presses Ctrl-C after the timeout. Returns both of its outputs.</summary>
     Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout);
+
+    /// <summary>Does the same, but lets fleetctl sleep before one of its requests. Only a simulation can choose that moment.</summary>
+    Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout, (int Request, TimeSpan Time)? sleep) =>
+        FleetctlAsync(line, timeout);
 
     Task PauseAsync(TimeSpan pause);
 

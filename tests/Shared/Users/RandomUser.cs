@@ -13,6 +13,7 @@ internal sealed class RandomUser
     private readonly bool _reboots;
     private readonly TwoUsers? _two;
     private readonly PreviewUser? _guest;
+    private readonly CarelessUser? _careless;
 
     /// <param name="isAlone">True: there is no second user, and no advice is followed.</param>
     public RandomUser(IUserCluster cluster, int seed, bool isAlone = false)
@@ -29,6 +30,7 @@ internal sealed class RandomUser
         ];
         _two = isAlone ? null : new(Session, _orders, cluster, _random, _apps, app => Edit(app, edits: 2));
         _guest = isAlone || seed % 2 == 1 ? null : new(Session, cluster, new(~(ulong)seed), _apps);
+        _careless = isAlone ? null : new(Session, cluster, new((ulong)seed << 32), app => Edit(app, edits: 2));
     }
 
     public UserSession Session { get; }
@@ -57,6 +59,7 @@ internal sealed class RandomUser
             // Most faults need several moves on the same units.
             var app = _apps[_random.Chance(80) ? 0 : 1];
             await (_two is null ? MoveAsync(app, _random.Next(100)) : MoveBothAsync(_two, app));
+            await (_careless is null || HasFailed ? Task.CompletedTask : _careless.MoveAsync(app));
         }
 
         if (!HasFailed)

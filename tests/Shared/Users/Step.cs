@@ -23,6 +23,9 @@ internal sealed record Order(string Verb, string Arguments)
     /// <summary>The user presses Ctrl-C after this time.</summary>
     public TimeSpan? Interrupt { get; init; }
 
+    /// <summary>The command sleeps before this request, counted from its first write.</summary>
+    public (int Request, TimeSpan Time)? Sleep { get; init; }
+
     public override string ToString() => string.Join(' ', $"{Verb} {Arguments}".Split(' ', StringSplitOptions.RemoveEmptyEntries));
 }
 

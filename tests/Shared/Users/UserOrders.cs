@@ -20,6 +20,9 @@ internal sealed class UserOrders(IUserCluster cluster, SeededRandom random)
         return new("deploy", $"{Pace} {options} {paths}") { App = app.Name, Files = app.Files };
     }
 
+    public static Order DeployAlone(AppFiles app, UserFile file, string path) =>
+        new("deploy", $"{Pace} --app {app.Name} {path}") { App = app.Name, Files = [file] };
+
     public static Order RestartAll(AppFiles app) => new("restart", $"{Pace} --app {app.Name}") { App = app.Name };
 
     public static Order DestroyAll(AppFiles app, Sight sight) => new("destroy", $"--app {app.Name}")

@@ -52,7 +52,7 @@ internal sealed class UserSession(IUserCluster cluster)
     {
         Note($"$ fleetctl {order}");
         var timeout = order.Interrupt ?? (Held is null ? _commandTimeout : _heldTimeout);
-        var (exit, output) = await cluster.FleetctlAsync($"{order}", timeout);
+        var (exit, output) = await cluster.FleetctlAsync($"{order}", timeout, order.Sleep);
         Note($"    {output.ReplaceLineEndings("\n    ")}[{exit}]");
         lock (_data)
         {
@@ -135,6 +135,7 @@ internal sealed class UserSession(IUserCluster cluster)
         bool areApart = early.Order.App is not null && late.Order.App is not null && early.Order.App != late.Order.App;
         faults.AddRange(areApart && early.Exit == 0 ? ended[0].Faults : []);
         faults.AddRange((areApart || WaitCheck.HasWaited(late.Output)) && late.Exit == 0 ? ended[1].Faults : []);
+        faults.AddRange(first.Sleep is null ? [] : FindUndone(first, early, late));
         await CheckAsync(late with { Other = early }, faults);
 
         async Task RunOneAsync(Order order)
@@ -145,6 +146,13 @@ internal sealed class UserSession(IUserCluster cluster)
                 ended.Add((step, [.. _results.Judge(step)]));
             }
         }
+    }
+
+    /// <summary>The result of the later command must still hold when the sleeping one has ended.</summary>
+    private IEnumerable<string> FindUndone(Order sleeping, Step early, Step late)
+    {
+        var later = ReferenceEquals(early.Order, sleeping) ? late : early;
+        return later.Exit == 0 ? _results.Judge(later with { After = late.After }).Select(fault => $"undone: {fault}") : [];
     }
 
     private async Task<Step> AwaitAsync(Order order, Task<(int Exit, string Output)> command, Sight before)

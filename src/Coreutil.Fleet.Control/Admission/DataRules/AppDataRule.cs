@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
@@ -60,7 +61,7 @@ internal sealed class AppDataRule : IAdmissionRule
             return weight;
         }
 
-        if (job.Requirements.IsOneTime || outcome.AreTied(job, other) || Outcome.NeverMeet(job, other))
+        if (job.Requirements.IsOneTime || outcome.Ties.AreTied(job, other) || WriterRule.NeverMeet(job, other))
         {
             return null;
         }

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Messages;
@@ -57,8 +58,10 @@ internal sealed partial class LiveDataRule : IAdmissionRule
     {
         // db-run-1a2b3c4d.service is a run of db.service. The service may have another name than that file has now.
         string origin = MarkOfRun().Replace(run.Name, "");
-        var steps = snapshot.Deployments.Values.SelectMany(deployment => deployment.Plan.Steps);
-        bool wasRenamedFromOrigin = steps.Any(step => step.Unit == service.Name && step.Renames?.Unit == origin);
+        var renames = AppRecords.Find(service.App, snapshot)?.Renames ?? [];
+        var steps = snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps);
+        bool wasRenamedFromOrigin = renames.Any(rename => (rename.From, rename.To) == (origin, service.Name))
+            || steps.Any(step => (step.Renames?.Unit, step.Unit) == (origin, service.Name));
         bool isOriginWithAppPrefix = TwinRule.IsTwin(origin, service);
         bool hasSameCommand = CommandOf(run).SequenceEqual(CommandOf(service));
         return origin == service.Name || wasRenamedFromOrigin || isOriginWithAppPrefix || hasSameCommand;

@@ -1,13 +1,12 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Admission.DataRules;
 
-/// <summary>
-/// Sticky services write to the same data only if their files say whether they share it or have one copy each. A command, such as a
-/// dump, needs no such setting, because the scheduler brings it to the data.
-/// </summary>
+/// <summary>Refuses a unit that <see cref="WriterRule"/> would leave waiting, and notes data that sticky services share all the same.</summary>
 internal sealed class SharedDataRule : IAdmissionRule
 {
     public static string Describe(Job job, string line, string other)
@@ -26,89 +25,50 @@ internal sealed class SharedDataRule : IAdmissionRule
         ? ". For a cache or a network file system, write Sticky=false"
         : "";
 
-    /// <summary>True if each instance uses a path of its own in a common directory.</summary>
-    public static bool HasPathOfInstance(Job job, DataClaim claim) =>
-        claim.Setting != DataClaim.Volume && job.Unit.Text.Split(' ', '\n').Any(word => IsPathOfInstance(word, claim));
-
-    public static bool IsWriter(Job job) => job is { IsGlobal: false, Requirements: { IsSticky: true, IsOneTime: false } }
-        && job.TargetState != TargetState.Inactive;
-
     public IEnumerable<Violation> Find(Outcome outcome)
     {
-        var changed = outcome.Changed.Select(job => job.Name).ToHashSet(StringComparer.Ordinal);
-        var renames = new Lazy<HashSet<(string, string)>>(() => [.. FindRenames(outcome.Proposal)]);
-        foreach (var job in outcome.Changed.Where(IsWriter))
+        var rule = new WriterRule(outcome.Proposal.Before.Data, outcome.Ties, outcome.Proposal.Renamed.GetValueOrDefault);
+        foreach (var job in outcome.Changed.Where(WriterRule.IsWriter))
         {
             foreach (var claim in DataClaim.DataOf(job))
             {
-                var rivals = outcome.FindSharing(job, claim).Where(use => use.Claim.Place == claim.Place).Select(use => use.Job)
-                    .Where(other => IsWriter(other) && !Outcome.NeverMeet(job, other) && !outcome.AreTied(job, other));
-
-                // A unit that was destroyed or unloaded may return to what it has shared before.
-                var newRivals = outcome.HasUsed(job, claim)
-                    ? rivals.Where(other => renames.Value.Contains((job.Name, other.Name)) || HasReplaced(other, job, outcome.Proposal))
-                    : rivals;
-                bool hasOwnPath = HasPathOfInstance(job, claim);
-                newRivals = newRivals.Where(other => other.Service != job.Service || !hasOwnPath);
-
-                var harmed = newRivals.FirstOrDefault(other => !MayBeMeant(job, other, changed.Contains(other.Name), outcome.Proposal));
-                if ((harmed ?? rivals.FirstOrDefault()) is { } rival)
+                var sharers = outcome.FindSharing(job, claim).Select(use => use.Job);
+                var rivals = sharers.Where(other => rule.AreRivals(job, other, claim.Data!));
+                var excluding = rivals.FirstOrDefault(other => rule.Excludes(job, other, claim.Data!));
+                if (excluding is not null && !MayBeTiedLater(job, excluding, claim, outcome))
                 {
-                    var weight = harmed is null ? Weight.Note : Weight.IfNew;
-                    string text = rival.Service == job.Service && harmed is null
-                        ? $"{job.Name} shares {claim} with {rival.Name}, but each machine has its own: only instances on one machine "
-                            + "see the same files, and %i in the name gives each instance its own"
-                        : Describe(job, $"{claim}", rival.Name) + (claim.Data!.Kind == DataKind.Volume ? "" : AdviseCache(job));
-
-                    // The two names of a rename may both be loaded, but the start of the second one is a new violation.
-                    bool startsBesideOtherName = job.TargetState == TargetState.Launched && renames.Value.Contains((job.Name, rival.Name));
-                    yield return new($"{job.Name} {claim.Place} {startsBesideOtherName}", text, job.Name) { Weight = weight };
+                    yield return new($"{job.Name} {claim.Place}", DescribeRefusal(job, claim, excluding, outcome), job.Name);
+                }
+                else if ((rivals.FirstOrDefault() ?? FindStoppedOwner(job, sharers, claim, outcome)) is { } other)
+                {
+                    yield return new($"{job.Name} {claim.Place} note", DescribeNote(job, claim, other), job.Name) { Weight = Weight.Note };
                 }
             }
         }
     }
 
-    private static bool IsPathOfInstance(string word, DataClaim claim)
-    {
-        string[] parts = word.Split([$"/{claim.Path}/", "STATE_DIRECTORY"], count: 2, StringSplitOptions.None);
-        return parts is [_, var below]
-            && (below.Contains("%i", StringComparison.OrdinalIgnoreCase) || below.Contains("%n", StringComparison.OrdinalIgnoreCase));
-    }
+    /// <summary>A single request may lack the unit that ties the two. The engine lets the job wait until that comes.</summary>
+    private static bool MayBeTiedLater(Job job, Job other, DataClaim claim, Outcome outcome) =>
+        outcome.Proposal.Kind == ProposalKind.SingleUnit && job.Service != other.Service && !outcome.HasUsed(job, claim);
 
-    /// <summary>Returns both names of each earlier rename, in both orders. Those units have had the data only in turn.</summary>
-    private static IEnumerable<(string, string)> FindRenames(Proposal proposal)
-    {
-        foreach (var step in proposal.Before.Deployments.Values.SelectMany(deployment => deployment.Plan.Steps))
-        {
-            if (step.Renames is { } old)
-            {
-                yield return (old.Unit, step.Unit);
-                yield return (step.Unit, old.Unit);
-            }
-        }
-    }
+    /// <summary>A user hands data over by stopping one unit and starting another.</summary>
+    private static Job? FindStoppedOwner(Job job, IEnumerable<Job> sharers, DataClaim claim, Outcome outcome) => sharers
+        .Where(other => other.IsStopped && DataView.RoleOf(other, claim.Data!) == DataRole.Owner)
+        .FirstOrDefault(other => !WriterRule.NeverMeet(job, other) && !outcome.Ties.AreTied(job, other));
 
-    /// <summary>True after a rename by hand: the old unit is destroyed, and a deployment without its file has made the other.</summary>
-    private static bool HasReplaced(Job other, Job old, Proposal proposal)
+    private static string DescribeRefusal(Job job, DataClaim claim, Job writer, Outcome outcome)
     {
-        if (old.App is null || old.App != other.App || proposal.Before.Jobs.ContainsKey(old.Name))
+        if (outcome.HasUsed(job, claim) && !outcome.Changed.Contains(writer))
         {
-            return false;
+            return $"{job.Name} shares {claim} with {writer.Name}, which has taken that data over: "
+                + $"first run {Hint.Of("stop", writer.Name)}, or tie them with MachineOf= in [X-Fleet]";
         }
 
-        var creation = proposal.Before.Deployments.Values.Select(one => one.Plan).LastOrDefault(plan => plan.Creates(other.Name));
-        return creation?.Files is { } files && !files.ContainsKey(old.Name) && !files.ContainsKey(old.Service);
+        return Describe(job, $"{claim}", writer.Name) + (claim.Data!.Kind == DataKind.Volume ? "" : AdviseCache(job));
     }
 
-    private static bool MayBeMeant(Job job, Job other, bool isInSameCommand, Proposal proposal)
-    {
-        // A user hands data over by stopping one unit and starting another.
-        if (other.IsStopped)
-        {
-            return true;
-        }
-
-        // Nobody can add a line to the files of a rollback. A single request may lack the unit that ties the two.
-        return (proposal.IsRollback && isInSameCommand) || (proposal.Kind == ProposalKind.SingleUnit && job.Service != other.Service);
-    }
+    private static string DescribeNote(Job job, DataClaim claim, Job other) => other.Service == job.Service
+        ? $"{job.Name} shares {claim} with {other.Name}, but each machine has its own: only instances on one machine see the same files, "
+            + "and %i in the name gives each instance its own"
+        : Describe(job, $"{claim}", other.Name);
 }

@@ -12,7 +12,7 @@ internal sealed class SiblingDataRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
-        foreach (var job in outcome.Changed.Where(job => Outcome.CanRun(job) && SharedDataRule.IsWriter(job)))
+        foreach (var job in outcome.Changed.Where(job => Outcome.CanRun(job) && WriterRule.IsWriter(job)))
         {
             foreach (var claim in DataClaim.DataOf(job).Where(claim => !outcome.HasUsed(job, claim)))
             {

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Admission.DataRules;
@@ -38,14 +39,14 @@ internal sealed class SplitDataRule : IAdmissionRule
         bool HasUsedData(Job job) => DataClaim.DataOf(job).Any(claim => outcome.HasUsed(job, claim));
     }
 
-    private static bool ServesData(Job job) => SharedDataRule.IsWriter(job) && !job.IsStopped
+    private static bool ServesData(Job job) => WriterRule.IsWriter(job)
         && job.Requirements.Service.EndpointPort is not null && DataClaim.DataOf(job).Any();
 
     private static bool AreSeparate(Job job, Job other, Outcome outcome)
     {
         bool isReplica = job.Service == other.Service && job.Requirements.Service.HasPrimary;
         bool namesSameData = DataClaim.DataOf(job).Intersect(DataClaim.DataOf(other)).Any();
-        return job.Name != other.Name && !isReplica && !(namesSameData && outcome.AreTied(job, other));
+        return job.Name != other.Name && !isReplica && !(namesSameData && outcome.Ties.AreTied(job, other));
     }
 
     private static Violation Describe(Job job, Job other, string line)
@@ -57,7 +58,7 @@ internal sealed class SplitDataRule : IAdmissionRule
             return new(UnitName.Prefix(job.Name), $"{cause}: choose another name, or destroy {other.Name} first", job.Name);
         }
 
-        if (DataClaim.DataOf(job).Intersect(DataClaim.DataOf(other)).All(claim => SharedDataRule.HasPathOfInstance(job, claim)))
+        if (DataClaim.DataOf(job).Intersect(DataClaim.DataOf(other)).All(claim => WriterRule.HasPathOfInstance(job, claim.Data!)))
         {
             return new(job.Service, $"{cause}: unless the program replicates its data, run one instance") { Weight = Weight.Note };
         }

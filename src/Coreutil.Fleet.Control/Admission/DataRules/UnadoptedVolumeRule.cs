@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 
@@ -57,11 +58,10 @@ internal sealed class UnadoptedVolumeRule : IAdmissionRule
             return isStored || !job.Requirements.IsStrict ? Weight.Note : Weight.UnlessAbandoned;
         }
 
-        // A unit that was destroyed and then started by hand has lost its application, but the history still knows it.
+        // A unit that was destroyed and then started by hand has lost its application, but the record still has its file.
         bool IsOfApp(string? owner, string unit) => owner == app || (owner is null && (hasAdopted || WasDeployedByApp(unit)));
 
-        bool WasDeployedByApp(string unit) => outcome.Proposal.Before.Deployments.Values
-            .Any(deployment => deployment.Plan.App == app && deployment.Plan.Files?.ContainsKey(unit) == true);
+        bool WasDeployedByApp(string unit) => AppRecords.Of(outcome.Proposal.Before).GetValueOrDefault(app)?.Files.ContainsKey(unit) == true;
 
         string? FindUser(DataPlace volume) => records.Find(volume)?.Uses.FirstOrDefault(use => use.App == app)?.Unit;
 

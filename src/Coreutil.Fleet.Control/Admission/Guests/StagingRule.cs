@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
@@ -39,7 +40,7 @@ internal sealed class StagingRule : IAdmissionRule
         foreach (var (job, login) in logins)
         {
             var present = proposal.Before.Jobs.Values.Where(unit => unit.App == job.App || names.Contains(unit.Name));
-            var shares = proposal.App is null ? proposal.Before.SharesOf(job.App) : proposal.Shares;
+            var shares = proposal.App is null ? AppRecords.SharesOf(job.App, proposal.Before) : proposal.Shares;
             bool isMeant = shares.Contains(login.Service) || shares.Contains(login.Secret) || present.SelectMany(LoginsOf).Contains(login);
             if (!isMeant && FindOtherClient(job, login, outcome) is { } other)
             {

@@ -10,9 +10,7 @@ namespace Coreutil.Fleet.Admission.Proposals;
 /// <summary>The units of the cluster in one state, with the indexes that several rules need.</summary>
 internal sealed class Outcome
 {
-    private readonly Dictionary<string, string> _groups = new(StringComparer.Ordinal);
     private ILookup<string, (Job Job, DataClaim Claim)>? _claims;
-    private ILookup<string, string>? _ties;
 
     private Outcome(Proposal proposal, IReadOnlyDictionary<string, Job> units, IReadOnlyCollection<Job> changed) =>
         (Proposal, Units, Changed) = (proposal, units, changed);
@@ -22,6 +20,8 @@ internal sealed class Outcome
     public IReadOnlyDictionary<string, Job> Units { get; }
 
     public IReadOnlyCollection<Job> Changed { get; }
+
+    public TiedUnits Ties => field ??= new(Units.Values);
 
     /// <summary>Returns the state that the command would produce.</summary>
     public static Outcome After(Proposal proposal) => new(proposal, proposal.UnitsAfter, proposal.Changed);
@@ -37,13 +37,6 @@ internal sealed class Outcome
     /// <summary>False for a template, and for an extra instance, which an operation removes soon.</summary>
     public static bool CanRun(Job job) => !job.IsExtra && !UnitName.IsTemplate(job.Name);
 
-    /// <summary>True if the files keep the units on different machines, so that their author means each to have its own data.</summary>
-    public static bool NeverMeet(Job one, Job other) =>
-        Placement.IsConflict(one, other) || DataView.NeedDifferentMachines(one.Requirements, other.Requirements);
-
-    /// <summary>True if <c>MachineOf=</c> or <c>MachineID=</c> keeps the units on one machine, also through other units.</summary>
-    public bool AreTied(Job one, Job other) => GroupOf(one.Name) == GroupOf(other.Name);
-
     /// <summary>Returns the machines that the unit's own file allows.</summary>
     public MachineState[] MachinesFor(Job job) =>
         [.. Proposal.Before.Machines.Values.Where(one => job.Requirements.IsMetBy(one.Id) && !Placement.ChoosesOthers(job, one))];
@@ -55,7 +48,7 @@ internal sealed class Outcome
         var users = new Lazy<ILookup<string, Job>>(() => UsesOf(Units.Values).ToLookup(use => use.Name, use => use.Job));
         foreach (var (job, name) in UsesOf(Changed))
         {
-            yield return (job, name, users.Value[name].Where(other => other.Name != job.Name && !NeverMeet(job, other)));
+            yield return (job, name, users.Value[name].Where(other => other.Name != job.Name && !WriterRule.NeverMeet(job, other)));
         }
 
         IEnumerable<(Job Job, string Name)> UsesOf(IEnumerable<Job> jobs) =>
@@ -81,25 +74,4 @@ internal sealed class Outcome
     public bool HasUsed(Job job, DataClaim claim) => UsesOf(claim).Any(use => use.Unit == PresentNameOf(job));
 
     public string PresentNameOf(Job job) => Proposal.Renamed.GetValueOrDefault(job.Name, job.Name);
-
-    private string GroupOf(string unit)
-    {
-        if (!_groups.ContainsKey(unit))
-        {
-            var ties = _ties ??= FindTies();
-            foreach (string member in Dependents.Of(unit, name => ties[name]).Add(unit))
-            {
-                _groups[member] = unit;
-            }
-        }
-
-        return _groups[unit];
-    }
-
-    /// <summary>Links each unit with its peers and its fixed machine, in both directions.</summary>
-    private ILookup<string, string> FindTies() => (
-        from job in Units.Values
-        from other in job.Requirements.Peers.Append(job.Requirements.MachineId).OfType<string>()
-        from link in ((string From, string To)[])[(job.Name, other), (other, job.Name)]
-        select link).ToLookup(link => link.From, link => link.To);
 }

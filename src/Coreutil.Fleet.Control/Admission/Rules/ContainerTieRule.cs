@@ -39,7 +39,7 @@ internal sealed class ContainerTieRule : IAdmissionRule
     {
         foreach (var (job, name, others) in outcome.FindContainerUsers(namesOf).Where(use => !use.Job.IsGlobal))
         {
-            if (others.FirstOrDefault(other => !other.IsGlobal && needsTie(job, other) && !outcome.AreTied(job, other)) is { } untied)
+            if (others.FirstOrDefault(other => !other.IsGlobal && needsTie(job, other) && !outcome.Ties.AreTied(job, other)) is { } untied)
             {
                 yield return (job.Name, name, untied.Name);
             }

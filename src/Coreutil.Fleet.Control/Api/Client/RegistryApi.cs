@@ -6,6 +6,7 @@ using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -76,12 +77,15 @@ public sealed class RegistryApi : IFleetApi, IGuardedApi, IDisposable
     /// <summary>Only a simulation has one, because the key must not leave the machines.</summary>
     internal SecretKey? Key { get; init; }
 
+    /// <inheritdoc cref="Engine.EngineSettings.KeptDeployments"/>
+    internal int KeptDeployments { get; init; } = Deployment.Kept;
+
     private RegistryOperations Changes => field ??= new(_registry, ReadAsync, _time)
     {
         Files = Files,
         Key = Key is null ? null : new(Key),
         Requester = _requester,
-        Engine = new() { Etcd = _etcd },
+        Engine = new() { Etcd = _etcd, KeptDeployments = KeptDeployments },
     };
 
     public void Dispose() => _http?.Dispose();
@@ -148,7 +152,13 @@ public sealed class RegistryApi : IFleetApi, IGuardedApi, IDisposable
         return true;
     }
 
-    public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) => RegistryCall.RunAsync(_registry.DestroyJobAsync(name, cancel));
+    /// <summary>It reads only the command's own cancellation, because the whole registry would be too costly for each unit.</summary>
+    public async Task<bool> DeleteUnitAsync(string name, CancellationToken cancel)
+    {
+        var found = await RegistryCall.RunAsync(_keys.FindAsync(_layout.Ticket(TicketNames.Cancellation(_requester.TicketId!)), cancel));
+        FleetApiException.ThrowIfRefused(OperationJson.TryRead(found?.Value, OperationJson.Default.Ticket)?.Title, ErrorCode.Cancelled);
+        return await RegistryCall.RunAsync(_registry.DestroyJobAsync(name, cancel));
+    }
 
     public async Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel)
     {

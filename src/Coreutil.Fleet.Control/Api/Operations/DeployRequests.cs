@@ -75,8 +75,10 @@ internal sealed class DeployRequests(OperationContext context)
             await new Evictor(context).EvictAsync(judgement.Evicted, app, snapshot, cancel);
         }
 
+        var writer = new DeploymentWriter(context);
+        var deployment = await writer.RecordIntentAsync(judgement.Deployment, judgement.Planner, cancel);
         await new PreviewRecords(context).RenewAsync(snapshot.FindPreview(app), judgement.Preview, cancel);
-        return await new DeploymentWriter(context).BeginAsync(judgement.Deployment, judgement.Planner, cancel);
+        return await writer.BeginAsync(deployment, judgement.Planner, cancel);
     }
 
     /// <summary>Secrets that have changed together go back together.</summary>

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Admission;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
@@ -33,7 +34,7 @@ internal sealed class DeploymentPlanner
         var proposal = (_scope?.Proposal ?? new(snapshot, [])) with
         {
             Preview = preview,
-            Shares = preview is null ? [.. snapshot.SharesOf(app).Union(request.Shares ?? [])] : [],
+            Shares = preview is null ? [.. AppRecords.SharesOf(app, snapshot).Union(request.Shares ?? [])] : [],
             Abandons = request.Abandons ?? [],
             IsIsolated = request.IsIsolated == true,
         };
@@ -148,7 +149,6 @@ internal sealed class DeploymentPlanner
             App = Scope.App,
             Commit = _request.Commit,
             Message = _request.Message,
-            Shares = Scope.Proposal.Shares is [] ? null : Scope.Proposal.Shares,
             Removals = Scope.Removals,
             IsOfPreview = Intent.IsOfPreview,
             Reservation = Intent.IsOfPreview ? Claims.KeptByPreview(Intent.Needs, Scope.App!, Snapshot) : Intent.Needs,

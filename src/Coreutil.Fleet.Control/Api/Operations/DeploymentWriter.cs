@@ -1,7 +1,9 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
@@ -12,6 +14,24 @@ namespace Coreutil.Fleet.Api.Operations;
 /// <summary>Stores a planned deployment, with all that must be in the registry before it.</summary>
 internal sealed class DeploymentWriter(OperationContext context)
 {
+    /// <summary>Stores what the command wants in the record of its application. Returns the deployment with that record's ID.</summary>
+    public async Task<Deployment> RecordIntentAsync(Deployment deployment, DeploymentPlanner planner, CancellationToken cancel)
+    {
+        var (plan, snapshot) = (deployment.Plan, planner.Snapshot);
+        string name = plan.App ?? "";
+        var blank = AppRecords.Find(name, snapshot) is null ? AppIntents.Begin(name, snapshot) : null;
+        await RegistryCall.RunAsync(context.Registry.ChangeAppAsync(name, Change, cancel));
+        return deployment with { Plan = plan };
+
+        AppRecord Change(AppRecord? found)
+        {
+            // The record without a name never ends, and other commands write it at the same time.
+            var app = (name.Length == 0 ? null : blank) ?? found ?? AppRecord.Create(name);
+            plan = plan with { AppId = app.Id };
+            return AppIntents.Add(app, plan, snapshot) with { Shares = planner.Scope.Proposal.Shares };
+        }
+    }
+
     /// <summary>Makes the writes of a planned deployment. The caller has passed the gate.</summary>
     public async Task<Deployment> BeginAsync(Deployment deployment, DeploymentPlanner planner, CancellationToken cancel)
     {
@@ -32,9 +52,7 @@ internal sealed class DeploymentWriter(OperationContext context)
 
         await SaveAliasesAsync(planner.KeptRuns, cancel);
         await RestartKeptAsync(deployment, snapshot, cancel);
-        var obsolete = PrunedRuns.FindObsolete(plan.App, snapshot);
-        await RegistryCall.RunAsync(() => context.Registry.ForgetRunsAsync(obsolete, cancel));
-        var expired = AppHistory.FindExpired(deployment, snapshot);
+        var expired = AppHistory.FindExpired(deployment, context.Engine.KeptDeployments, snapshot);
         await RegistryCall.RunAsync(() => context.Registry.ForgetDeploymentsAsync(expired, cancel));
         deployment = await StoreAsync(deployment, planner.Scope.Files.Values.Distinct(), cancel);
         return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };

@@ -23,6 +23,7 @@ internal sealed class PreviewRecords(OperationContext context)
 
         if (preview.IsActive)
         {
+            await context.Queue.ThrowIfCancelledAsync(snapshot, cancel);
             foreach (var running in snapshot.OpenDeployments.Where(deployment => deployment.Plan.App == preview.App))
             {
                 await GuestDeployments.HaltAsync(running, "its preview is destroyed", context.Registry, cancel);

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Deployments.Planning;
@@ -6,14 +7,15 @@ namespace Coreutil.Fleet.Deployments.Planning;
 internal static class AppHistory
 {
     /// <summary>Returns the deployments that make room for the next one. A destroyed application keeps only recent ones.</summary>
-    public static IEnumerable<int> FindExpired(Deployment next, RegistrySnapshot snapshot)
+    public static IEnumerable<int> FindExpired(Deployment next, int kept, RegistrySnapshot snapshot)
     {
         var living = snapshot.Jobs.Values.Select(job => job.App).Append(null).ToHashSet(StringComparer.Ordinal);
         living.UnionWith(snapshot.OpenDeployments.Append(next).Select(deployment => deployment.Plan.App));
-        return snapshot.Deployments.Values.Append(next).GroupBy(deployment => deployment.Plan.App, deployment => deployment.Number)
-            .SelectMany(numbers => living.Contains(numbers.Key)
-                ? numbers.SkipLast(Deployment.Kept)
-                : numbers.Where(number => number <= next.Number - Deployment.Kept));
+        return
+            from history in snapshot.Deployments.Values.Append(next).GroupBy(deployment => deployment.Plan.App)
+            from old in living.Contains(history.Key) ? history.SkipLast(kept) : history.Where(one => one.Number <= next.Number - kept)
+            where AppRecords.MayForget(old, snapshot)
+            select old.Number;
     }
 
     /// <summary>Returns the application that has all these units, or null.</summary>

@@ -1,7 +1,9 @@
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Reservations;
 using Coreutil.Fleet.Scheduling;
@@ -46,7 +48,7 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
         // A preview that cannot restart must not keep a permanent application from its new value.
         // That application may have no units at present, because its deployment has failed for the old value.
         bool concernsPermanent = lacking.Concat(snapshot.Jobs.Values.Where(UsesChanging)).Any(job => !snapshot.IsOfPreview(job))
-            || snapshot.Deployments.Values.Select(deployment => deployment.Plan).Any(HasUsedChanging);
+            || AppRecords.Of(snapshot).Values.Any(WantsChanging);
 
         // If the permanent units have their values already, a repeated command still waits for no preview.
         bool isShared = snapshot.Jobs.Values.Any(job => !snapshot.IsOfPreview(job) && UsesAny(job));
@@ -68,8 +70,14 @@ public sealed record DeployScope(string? App, Dictionary<string, StoredUnit> Fil
 
         bool UsesChanging(Job job) => job.Application.SecretNames.Intersect(changing).Any();
 
-        bool HasUsedChanging(DeployPlan plan) =>
-            plan is { IsOfPreview: false, IsOfGivenFiles: true } && changing.Any(name => Claims.HasSecret(plan.Reservation, name));
+        bool WantsChanging(AppRecord one) => !one.IsPreview && !AppRecords.HasEnded(one, snapshot) && FindAbsent(one).Any(UsesChanging);
+
+        IEnumerable<Job> FindAbsent(AppRecord one) =>
+            from wanted in one.Files
+            where !snapshot.Jobs.ContainsKey(wanted.Key)
+            let file = snapshot.FindFile(wanted.Value)
+            where file is not null
+            select Job.Planned(wanted.Key, file, TargetState.Inactive);
 
         DeployScope OfUnits(Job[] changed)
         {

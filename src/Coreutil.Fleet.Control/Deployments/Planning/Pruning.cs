@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -15,13 +16,11 @@ internal static class Pruning
     public static IEnumerable<string> FindDropped(string app, InstancePlan given, RegistrySnapshot snapshot)
     {
         var linked = given.Files.Keys.Select(UnitName.Template).OfType<string>().Except(given.Counted).ToHashSet(StringComparer.Ordinal);
-        var earlier = snapshot.Deployments.Values.Select(deployment => deployment.Plan)
-            .Where(plan => plan.App == app && plan.IsOfGivenFiles).SelectMany(plan => plan.Files ?? [])
-            .Select(file => file.Key).ToHashSet(StringComparer.Ordinal);
+        var earlier = AppRecords.Find(app, snapshot)?.Files ?? [];
         return
             from job in snapshot.Jobs.Values
             where job.App == app && !job.IsExtra && !given.Files.ContainsKey(job.Name)
-            let hasLostLink = linked.Contains(job.Service) && earlier.Contains(job.Name)
+            let hasLostLink = linked.Contains(job.Service) && earlier.ContainsKey(job.Name)
             where hasLostLink || !given.Files.ContainsKey(job.Service)
             select job.Name;
     }

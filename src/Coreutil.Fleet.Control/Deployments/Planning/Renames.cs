@@ -1,7 +1,9 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
@@ -77,27 +79,14 @@ internal static class Renames
     /// </summary>
     public static string? WhyUnfinished(HashSet<string> units, RegistrySnapshot snapshot)
     {
-        var unfinished = snapshot.Deployments.Values
-            .Where(one => one.Progress is { Phase: OperationPhase.Halted } or { Phase: OperationPhase.Done, Error: not null });
-        foreach (var (number, plan, _) in unfinished)
+        var unfinished = FindUnloaded(snapshot).FirstOrDefault(rename => rename.IsUnfinished && units.Contains(rename.From));
+        if (unfinished is not { From: var name, To: var successor })
         {
-            foreach (var step in plan.Steps.Where(step => step.Renames is { Target: not TargetState.Inactive }))
-            {
-                string name = step.Renames!.Unit;
-                bool isUnloaded = snapshot.Jobs.GetValueOrDefault(name) is { TargetState: TargetState.Inactive } old
-                    && old.CreatedIndex <= plan.KnownIndex;
-                if (isUnloaded && units.Contains(name) && !WasDeployedAfter(number, name))
-                {
-                    string first = snapshot.Jobs.ContainsKey(step.Unit) ? $"{Hint.Of("destroy", step.Unit)} and " : "";
-                    return $"the rename of {name} has not finished: run {first}{Hint.Of("start", name)}, and try again";
-                }
-            }
+            return null;
         }
 
-        return null;
-
-        bool WasDeployedAfter(int number, string name) => snapshot.Deployments.Values
-            .Any(later => later.Number > number && later.Plan.IsOfGivenFiles && later.Plan.Steps.Any(step => step.Unit == name));
+        string first = snapshot.Jobs.ContainsKey(successor) ? $"{Hint.Of("destroy", successor)} and " : "";
+        return $"the rename of {name} has not finished: run {first}{Hint.Of("start", name)}, and try again";
     }
 
     /// <summary>Returns the renames by which a rollback gives the data back to the old units among its files.</summary>
@@ -125,12 +114,7 @@ internal static class Renames
 
     /// <summary>Returns the units that an earlier deployment has unloaded for their successors, and has not come to remove.</summary>
     public static IEnumerable<string> FindSuperseded(RegistrySnapshot snapshot) =>
-        from deployment in snapshot.Deployments.Values
-        from step in deployment.Plan.Steps
-        where step.Renames is not null && snapshot.Jobs.ContainsKey(step.Unit)
-        let old = snapshot.Jobs.GetValueOrDefault(step.Renames!.Unit)
-        where old is { TargetState: TargetState.Inactive } && old.CreatedIndex <= deployment.Plan.KnownIndex
-        select old.Name;
+        FindUnloaded(snapshot).Where(rename => snapshot.Jobs.ContainsKey(rename.To)).Select(rename => rename.From);
 
     /// <summary>Returns why the cluster cannot carry out the rename now, or null.</summary>
     public static string? WhyNotNow(Rename rename, RegistrySnapshot snapshot)
@@ -161,6 +145,10 @@ internal static class Renames
 
         bool DependsOnOld(Job job) => Dependency.UnitsOf(job, DependencyKinds.All).Any(name => name == old.Name || name == old.Service);
     }
+
+    /// <summary>Returns the earlier renames whose old unit is still there, and unloaded.</summary>
+    private static IEnumerable<UnitRename> FindUnloaded(RegistrySnapshot snapshot) => AppRecords.Of(snapshot).Values
+        .SelectMany(app => app.Renames).Where(rename => AppRecords.FindOld(rename, snapshot)?.TargetState == TargetState.Inactive);
 
     private static string? WhyAmbiguous(Job old, Job[] heirs, Dictionary<string, Rename> found)
     {

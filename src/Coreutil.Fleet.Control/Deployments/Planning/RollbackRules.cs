@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
@@ -58,9 +59,10 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
     /// <summary>Returns why the rollback must not begin, or null.</summary>
     public string? WhyRefused(DeployScope scope, StepOverrides overrides)
     {
-        // A preview that has become permanent still has its units, and a stopped one has its record.
+        // A preview that has become permanent or is stopped has not ended.
         string? app = undone.Plan.App;
-        if (undone.Plan.IsOfPreview && snapshot.FindPreview(app) is null && snapshot.Jobs.Values.All(job => job.App != app))
+        bool isOfPresentApp = AppRecords.Find(app, snapshot) is { Id: var id } && id == (undone.Plan.AppId ?? id);
+        if (undone.Plan.IsOfPreview && !isOfPresentApp)
         {
             return $"the preview {app} has ended, and its units would return without a deadline: deploy it again with --expire";
         }

@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
@@ -17,7 +18,9 @@ internal static class TriggeredStates
         var before = snapshot.Jobs.Values.Where(job => job.Requirements.Triggered is not null).ToLookup(job => job.Requirements.Triggered);
         var after = DeploySteps.FindTriggered(snapshot.Jobs, scope.Files, overrides.Removed);
         var adopted = scope.Adopted.ToHashSet();
-        var unsettled = FindUnsettled(snapshot);
+
+        // After a rollback or a failed deployment, the state of these may not fit their triggers.
+        var unsettled = AppRecords.Of(snapshot).Values.SelectMany(app => app.Switched).ToHashSet();
 
         // A rollback returns each service to its former state, whichever triggers stay or come back.
         var former = undone?.Steps.Where(step => step.FromTarget is not null).ToLookup(step => step.Unit, step => step.FromTarget);
@@ -63,15 +66,6 @@ internal static class TriggeredStates
             && (job.App == scope.App || adopted.Contains(job.Name))
             && UnitName.Suffix(job.Name) == "service" && !overrides.Removed.Contains(job.Name);
     }
-
-    /// <summary>Returns the services whose state may not fit their triggers, because of a rollback or a failed deployment.</summary>
-    private static HashSet<string> FindUnsettled(RegistrySnapshot snapshot) =>
-    [
-        .. from deployment in snapshot.Deployments.Values
-           from step in deployment.Plan.Steps
-           where step.FromTarget is not null || (deployment.Plan.Undoes is not null && step is { From: null, Target: TargetState.Loaded })
-           select step.Unit,
-    ];
 
     /// <summary>A job does not count, because <c>Once=true</c> asks for its run.</summary>
     private static bool IsCommand(Job job) => job.Requirements.IsOneshot && !job.Application.IsJob;

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Operations;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
@@ -24,7 +25,7 @@ public sealed class PreviewLoop(
     /// <summary>A machine that does not lead has no mirror, so it asks the store this often.</summary>
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(30);
 
-    // The values of secrets that this leader has brought to a preview. The history lacks an attempt that was refused, or had no steps.
+    // The values of secrets that this leader has brought to a preview. Its record lacks an attempt that was refused, or had no steps.
     private readonly HashSet<(string Preview, SecretVersion Secret)> _attempts = [];
 
     private long _checkedAt = time.GetTimestamp();
@@ -134,11 +135,10 @@ public sealed class PreviewLoop(
     private async Task DeployNewSecretsAsync(Preview preview, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         var stale = snapshot.Jobs.Values.Where(job => job.App == preview.App).SelectMany(job => StaleSecrets.Of(job, snapshot));
-        var tried = snapshot.Deployments.Values.Where(one => one.Plan.App == preview.App).SelectMany(one => one.Plan.AllSecrets);
+        var tried = AppRecords.Find(preview.App, snapshot)?.TriedSecrets ?? [];
         SecretVersion[] untried =
         [
-            .. stale.Select(name => snapshot.CurrentSecret(name)!).Except(tried.Select(change => change.To))
-                .Where(secret => !_attempts.Contains((preview.Id, secret))),
+            .. stale.Select(name => snapshot.CurrentSecret(name)!).Except(tried).Where(secret => !_attempts.Contains((preview.Id, secret))),
         ];
         if (untried.Length == 0)
         {

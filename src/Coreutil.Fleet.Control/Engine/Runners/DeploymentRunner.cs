@@ -151,7 +151,6 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         if (next.IsOver && deployment.Plan.MarksUnits)
         {
             await registry.MarkDeployedAsync(deployment.Plan.FindUnmarked(state.Jobs.Values), cancel);
-            await registry.NoteMarkedUnitsAsync(deployment.Number, cancel);
         }
 
         ulong index = await registry.AdvanceDeploymentAsync(deployment, next, cancel);

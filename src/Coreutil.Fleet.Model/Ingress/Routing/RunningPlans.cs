@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
@@ -23,7 +24,8 @@ internal sealed class RunningPlans
     public RunningPlans(RegistrySnapshot snapshot)
     {
         _snapshot = snapshot;
-        foreach (var deployment in snapshot.Deployments.Values.Where(one => !one.Progress.IsOver || HasLeftNewFiles(one)))
+        var halted = AppRecords.FindHalted(snapshot).Where(one => one.HasNewFiles(snapshot));
+        foreach (var deployment in halted.Concat(snapshot.OpenDeployments).OrderBy(one => one.Number))
         {
             var steps = deployment.Plan.Steps.Where(step => !step.IsCheck).ToList();
 
@@ -45,22 +47,6 @@ internal sealed class RunningPlans
 
     /// <summary>True if the instance runs a file that an open deployment brings. An extra instance counts as the file it copies.</summary>
     public bool IsOnNewFile(Job running) => _newHashes.Count > 0 && _newHashes.Contains(SurgeMark.SourceOf(running));
-
-    /// <summary>True if the deployment has halted with some units on their new files, and no later one has deployed these units.</summary>
-    private bool HasLeftNewFiles(Deployment halted)
-    {
-        if (halted.Progress.Phase != OperationPhase.Halted || _snapshot.Deployments.Values.Any(Supersedes))
-        {
-            return false;
-        }
-
-        return halted.Plan.Steps.Any(step => step.From != step.To && _snapshot.Jobs.GetValueOrDefault(step.Unit)?.Unit.Hash == step.To);
-
-        // A deployment of a secret does not count, because it keeps each unit's file. One from before 0.4.0 has no list of files.
-        bool Supersedes(Deployment later) => later.Number > halted.Number
-            && later is { Progress.Phase: OperationPhase.Done, Plan: { Secret: null, Files: { } files } }
-            && halted.Plan.Steps.Any(step => files.ContainsKey(step.Unit) || files.ContainsKey(Instance.ServiceOf(step.Unit)));
-    }
 
     /// <summary>Returns each unit as it is with the file of that hash, if the file has a password.</summary>
     private IEnumerable<Job> FindProtected(ILookup<string, string> unitsByFile) =>

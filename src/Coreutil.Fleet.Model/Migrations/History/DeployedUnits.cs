@@ -1,3 +1,4 @@
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
@@ -9,18 +10,14 @@ namespace Coreutil.Fleet.Migrations.History;
 /// </summary>
 public static class DeployedUnits
 {
-    /// <summary>Returns the deployments whose units may lack the mark.</summary>
-    public static Deployment[] FindUnread(RegistrySnapshot snapshot) =>
-        [.. snapshot.Deployments.Values.Where(one => one is { HasMarkedUnits: false, Progress.IsOver: true, Plan.MarksUnits: true })];
-
     /// <summary>Returns the registry as it will be when an engine has written the marks.</summary>
     public static RegistrySnapshot Foresee(RegistrySnapshot snapshot)
     {
-        var marked = FindUnmarked(FindUnread(snapshot), snapshot).Select(name => snapshot.Jobs[name] with { IsDeployed = true });
+        var marked = FindUnmarked(snapshot).Select(name => snapshot.Jobs[name] with { IsDeployed = true });
         return snapshot with { Jobs = snapshot.Jobs.SetItems(marked.ToDictionary(job => job.Name)) };
     }
 
-    /// <summary>Returns the units of these deployments that lack the mark.</summary>
-    public static IEnumerable<string> FindUnmarked(IEnumerable<Deployment> deployments, RegistrySnapshot snapshot) =>
-        deployments.SelectMany(one => one.Plan.FindUnmarked(snapshot.Jobs.Values)).Distinct();
+    /// <summary>Returns the units that lack the mark, of the deployments that the engine has not recorded yet.</summary>
+    public static IEnumerable<string> FindUnmarked(RegistrySnapshot snapshot) => AppRecords.FindUnrecorded(snapshot)
+        .Where(one => one.Plan.MarksUnits).SelectMany(one => one.Plan.FindUnmarked(snapshot.Jobs.Values)).Distinct();
 }

@@ -57,6 +57,13 @@ public sealed record DataUse(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool KeepsName { get; init; }
 
+    /// <summary>A user has stopped the service, so another one may become the writer.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsStopped { get; init; }
+
+    /// <summary>The services that were found writing beside this one without a tie, with spaces between them. They may go on.</summary>
+    public string? SharesWith { get; init; }
+
     /// <summary>The unit started here although its data was elsewhere, and no user has chosen between the copies since.</summary>
     [JsonIgnore]
     public bool IsUnchosen => Standing is DataStanding.BegunEmpty or DataStanding.BegunOlder;

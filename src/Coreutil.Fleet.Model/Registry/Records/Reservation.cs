@@ -87,18 +87,29 @@ public sealed record CommandTarget(string? App = null)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsPruning { get; init; }
 
+    /// <summary>Only an announcement has another kind than the first.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public CommandKind Kind { get; init; }
+
     public bool SharesUnit(CommandTarget other) => Units.Select(Instance.ServiceOf).Intersect(other.Units.Select(Instance.ServiceOf)).Any();
 
-    /// <summary>
-    /// True if this command could undo a later deployment. A rollback names no units, because it has yet to choose its deployment, and
-    /// neither does the change of a secret.
-    /// </summary>
+    /// <summary>True if this command could undo a later deployment. That of a secret names no units, and only a rollback undoes it.</summary>
     public bool CouldUndo(CommandTarget later)
     {
-        bool isRollback = Units is [];
-        bool isWhole = (IsPruning || later.IsPruning) && later.Units is not [];
-        return SharesUnit(later) || (App == later.App && (isRollback || isWhole));
+        bool isWhole = (Kind == CommandKind.Destroy || IsPruning || later.IsPruning) && later.Units is not [];
+        return SharesUnit(later) || (App == later.App && (Kind == CommandKind.Rollback || isWhole));
     }
+}
+
+public enum CommandKind
+{
+    Deployment,
+
+    /// <summary>It names no units, because it has yet to choose its deployment.</summary>
+    Rollback,
+
+    /// <summary>It removes a whole application.</summary>
+    Destroy,
 }
 
 /// <summary>A command that has not begun.</summary>

@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units;
 using Coreutil.Units.Files;
@@ -34,7 +35,7 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
     {
         "GET" => GetAsync(http, name),
         "PUT" => PutAsync(http, name, operations),
-        "DELETE" => DeleteAsync(http, name),
+        "DELETE" => DeleteAsync(http, name, operations),
         _ => ApiReply.RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, "only GET, PUT and DELETE supported against this resource"),
     };
 
@@ -80,9 +81,10 @@ internal sealed class UnitsHandler(IRegistry registry, int tokenLimit, ILogger l
             : ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound, "unit does not exist");
     }
 
-    private async Task DeleteAsync(HttpContext http, string name)
+    private async Task DeleteAsync(HttpContext http, string name, RegistryOperations operations)
     {
         var snapshot = registry.Snapshot;
+        FleetApiException.ThrowIfRefused(operations.Queue.WhyCancelled(snapshot), ErrorCode.Cancelled);
         bool isKnown = snapshot.Jobs.ContainsKey(name) || snapshot.BrokenJobs.ContainsKey(name);
         if (isKnown && await registry.DestroyJobAsync(name, http.RequestAborted))
         {

@@ -31,7 +31,7 @@ public sealed class DataOwnerRulesTests
     public void A_start_reaches_the_data_of_another_application_only_if_the_unit_has_had_it(string? app, string user, Ruling expected)
     {
         _cluster.Run("blog-db", Database(), app: "blog");
-        _cluster.RecordUse("state:db", user, app);
+        _cluster.RecordUse("state:db", user, app, sharesWith: "blog-db.service");
 
         Assert.Equal(expected, _cluster.Judge(ProposalKind.Command, Unit("new", Database(), app)).About(InUse));
     }
@@ -118,7 +118,7 @@ public sealed class DataOwnerRulesTests
     {
         _cluster.Run("other", Database());
         _cluster.Run("shop-db", Database(), app: "shop");
-        _cluster.RecordUse("state:db", "shop-db", "shop");
+        _cluster.RecordUse("state:db", "shop-db", "shop", sharesWith: "other.service");
 
         Assert.Null(_cluster.JudgeRename("shop-db", Unit("shop-pg", Database(), "shop")).Refusal);
     }

@@ -1,8 +1,6 @@
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Records;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 using static Coreutil.Tests.Fleet.SketchedCluster;
@@ -40,23 +38,22 @@ public sealed class DataWriterRulesTests
     }
 
     [Theory]
-    [InlineData("a-db@1.service", Ruling.Noted)]
-    [InlineData("a-db@.service", Ruling.Noted)]
+    [InlineData("a-pg.service", Ruling.Noted)]
     [InlineData("a-web.service", Ruling.Refused)]
-    public void A_destroyed_unit_returns_only_beside_a_writer_that_was_deployed_with_it(string companion, Ruling expected)
+    [InlineData(null, Ruling.Refused)]
+    public void A_destroyed_unit_returns_only_beside_a_writer_with_which_it_has_shared(string? sharer, Ruling expected)
     {
-        var writer = _cluster.Run("a-pg", Database(), app: "a");
-        var creation = _cluster.AddDeployment(OperationPhase.Done, Creation(writer));
-        _cluster.Set(creation with { Plan = creation.Plan with { Files = new() { [writer.Name] = "", [companion] = "" } } });
-        _cluster.RecordUse("state:db", "a-db@1", "a");
+        _cluster.Run("a-pg", Database(), app: "a");
+        _cluster.RecordUse("state:db", "a-db@1", "a", sharer);
 
         Assert.Equal(expected, Start(Unit("a-db@1", Database(), "a")).About(Shares));
     }
 
     [Theory]
     [InlineData("pg", "m1", "", Ruling.Refused)]
-    [InlineData("pg", "m2", "", Ruling.Accepted)]
-    [InlineData("db@2", "m1", "", Ruling.Accepted)]
+    [InlineData("pg", "m2", "", Ruling.Refused)]
+    [InlineData("db@2", "m1", "", Ruling.Refused)]
+    [InlineData("db@2", "m2", "Conflicts=db@*", Ruling.Accepted)]
     [InlineData("pg", "m1", "MachineOf=db@1.service", Ruling.Accepted)]
     public void A_stopped_unit_does_not_start_beside_an_untied_successor(string other, string machine, string tie, Ruling expected)
     {
@@ -65,17 +62,17 @@ public sealed class DataWriterRulesTests
         _cluster.Stop(stopped);
         _cluster.Run(other, Database(tie), on: machine);
 
-        Assert.Equal(expected, Start(stopped).About("has taken over"));
+        Assert.Equal(expected, Start(stopped).About("has taken that data over"));
     }
 
     [Fact]
     public void After_a_halted_rename_the_old_unit_does_not_start_beside_the_new_one()
     {
         var old = _cluster.Submit("db", Database());
-        var rename = Creation(_cluster.Run("pg", Database())) with { Renames = new(old.Name, TargetState.Launched, "m1") };
-        _cluster.AddDeployment(OperationPhase.Halted, rename);
+        _cluster.RecordUse("state:db", "db");
+        _cluster.Run("pg", Database());
 
-        Assert.Equal(Ruling.Refused, Start(old with { TargetState = TargetState.Launched }).About("destroy pg.service first"));
+        Assert.Equal(Ruling.Refused, Start(old with { TargetState = TargetState.Launched }).About("first run 'fleetctl stop pg.service'"));
     }
 
     [Theory]
@@ -160,15 +157,15 @@ public sealed class DataWriterRulesTests
     }
 
     [Theory]
-    [InlineData(false, Ruling.Refused)]
-    [InlineData(true, Ruling.Noted)]
-    public void Two_writers_come_together_only_in_a_rollback(bool isRollback, Ruling expected)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Two_writers_do_not_come_together_in_a_rollback_either(bool isRollback)
     {
         Job[] units = [Unit("db", Database()), Unit("pg", Database())];
 
         var verdict = AdmissionRules.Judge(new(_cluster.Registry, units) { Kind = ProposalKind.Deployment, IsRollback = isRollback });
 
-        Assert.Equal(expected, verdict.About(Shares));
+        Assert.Equal(Ruling.Refused, verdict.About(Shares));
     }
 
     [Theory]
@@ -214,35 +211,18 @@ public sealed class DataWriterRulesTests
     [InlineData("pg", "db")]
     public void Neither_name_of_a_renamed_unit_returns_beside_the_other(string running, string returning)
     {
-        var rename = Creation(Unit("pg", Database())) with { Renames = new("db.service", TargetState.Launched, "m1") };
-        _cluster.AddDeployment(OperationPhase.Done, rename);
         _cluster.Run(running, Database());
         _cluster.RecordUse("state:db", returning);
 
         Assert.Equal(Ruling.Refused, Start(Unit(returning, Database())).About(Shares));
     }
 
-    [Theory]
-    [InlineData(OperationPhase.Running, 0UL, Ruling.Refused)]
-    [InlineData(OperationPhase.Running, 99UL, Ruling.Accepted)]
-    [InlineData(OperationPhase.Restored, 0UL, Ruling.Accepted)]
-    public void A_rename_under_way_bars_the_old_unit_before_the_new_one_exists(OperationPhase phase, ulong created, Ruling expected)
-    {
-        var old = _cluster.Set(_cluster.Submit("db", Database()) with { CreatedIndex = created });
-        _cluster.AddDeployment(phase, Creation(Unit("pg", Database())) with { Renames = new(old.Name, TargetState.Launched, "m1") });
-
-        Assert.Equal(expected, Start(old with { TargetState = TargetState.Loaded }).About("gives the data"));
-    }
-
-    [Theory]
-    [InlineData(0UL, "db", TargetState.Launched)]
-    [InlineData(99UL, "db", TargetState.Loaded)]
-    [InlineData(99UL, "db/inner", TargetState.Launched)]
-    public void An_older_or_idle_unit_or_that_of_an_inner_directory_is_no_successor(ulong created, string data, TargetState target)
+    [Fact]
+    public void The_unit_of_an_inner_directory_is_no_successor()
     {
         var stopped = _cluster.Add("db", Database(), on: "m1");
         _cluster.Stop(stopped);
-        _cluster.Set(_cluster.Add("pg", Service("Sticky=true", data), on: "m1", target) with { CreatedIndex = created });
+        _cluster.Add("pg", Service("Sticky=true", "db/inner"), on: "m1");
 
         Assert.Null(Start(stopped).Refusal);
     }
@@ -313,8 +293,6 @@ public sealed class DataWriterRulesTests
     }
 
     private static string Database(string demands = "") => Text("db", $"Sticky=true\n{demands}", "StateDirectory=db\n");
-
-    private static DeployStep Creation(Job job) => new(job.Name, job.Unit.Hash, Healthy: [], TargetState.Launched, RunsOnce: false);
 
     private Verdict Start(params Job[] units) => _cluster.Judge(ProposalKind.Command, units);
 }

@@ -211,8 +211,11 @@ public sealed class DeployPlanningTests
         _cluster.Run("living-web", Text("v"), app: "living");
         var first = _cluster.AddDeployment(OperationPhase.Done);
         _cluster.Set(first with { Plan = first.Plan with { App = app } });
+        _cluster.RecordResults();
 
-        Assert.Equal(isForgotten, AppHistory.FindExpired(first with { Number = next }, _cluster.Registry).Contains(1));
+        var expired = AppHistory.FindExpired(first with { Number = next }, Deployment.Kept, _cluster.Registry);
+
+        Assert.Equal(isForgotten, expired.Contains(1));
     }
 
     [Fact]

@@ -30,6 +30,19 @@ public sealed class LateMachinesTests
         Assert.Equal(["m2"], late.Judge(alone, 1, _none, Seconds(6000)).Keys);
     }
 
+    // After an outage of the store, m1 registers first and leads. m2 has died meanwhile.
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(31, true)]
+    public void A_machine_that_only_registers_a_moment_later_has_not_vanished(int returnOfThird, bool isHeld)
+    {
+        var late = new LateMachines(TimeSpan.Zero, _ttl, _ttl);
+        late.Judge(Snapshot(["m1"]), 1, _none, Seconds(0));
+        late.Judge(Snapshot(["m1", "m3"]), 1, _none, Seconds(returnOfThird));
+
+        Assert.Equal(isHeld, late.Judge(Snapshot(["m1", "m3"]), 1, _none, Seconds(600)).ContainsKey("m2"));
+    }
+
     [Fact]
     public void The_grace_period_keeps_the_units_on_a_lost_machine()
     {

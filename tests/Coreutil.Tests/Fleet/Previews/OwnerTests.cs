@@ -89,6 +89,7 @@ public sealed class OwnerTests : IDisposable
         _fleet.Type(hasEnded ? "destroy --app pr" : $"{_fleet.Deploy("pr", web)} --expire never");
 
         var (exit, text) = _fleet.Fleetctl("rollback --app pr");
+        _fleet.Pass(5);
 
         Assert.Equal(hasEnded ? (1, "") : (0, "pr-web=v1 pr-worker=v1"), (exit, _fleet.Programs()));
         Assert.Equal(hasEnded, text.Contains("the preview pr has ended", StringComparison.Ordinal));

@@ -132,6 +132,8 @@ public sealed class DataPullTests
     {
         _fleet.Add("few", Service("Sticky=true", "a"), on: "m2");
         _fleet.Add("many", Service("Sticky=true", "b c"), on: "m3");
+        _fleet.Unload("few");
+        _fleet.Unload("many");
 
         _fleet.Add("db", Service("Sticky=true", "a b c"));
 
@@ -143,6 +145,7 @@ public sealed class DataPullTests
     {
         _fleet.Add("cache", Container("Volume=a:/a", "Sticky=false"), on: "m2");
         _fleet.Add("old", Container("Volume=b:/b"), on: "m3");
+        _fleet.Unload("old");
 
         _fleet.Add("db", Container("Volume=a:/a\nVolume=b:/b"));
 

@@ -87,12 +87,12 @@ public sealed class DataRecordingTests
     }
 
     [Fact]
-    public void Two_services_that_have_not_run_yet_do_not_both_get_a_current_copy()
+    public void Of_two_services_that_have_not_run_yet_only_one_gets_a_copy()
     {
         _fleet.Set(Unit("a", Service("Sticky=true")) with { TargetMachine = "m1" });
         _fleet.Set(Unit("b", Service("Sticky=true")) with { TargetMachine = "m2" });
 
-        Assert.Equal([DataStanding.Current, DataStanding.BegunEmpty], Follow("a.service", "b.service").Select(use => use.Standing));
+        Assert.Equal(["a.service"], Follow("a.service", "b.service").Select(use => use.Unit));
     }
 
     // The machine can publish the unit's state before the engine has recorded the placement.

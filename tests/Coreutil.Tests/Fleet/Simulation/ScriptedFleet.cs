@@ -78,6 +78,9 @@ internal sealed class ScriptedFleet : IDisposable
     /// <summary>True if <c>deploy</c> sees an ingress, as <see cref="SimulatedRoutes.WithIngress"/> adds it.</summary>
     public bool ShowsIngress { get; set; } = true;
 
+    /// <summary>The length of the history for the commands of fleetctl.</summary>
+    public int KeptDeployments { get; set; } = Deployment.Kept;
+
     public TimeProvider Time => _time;
 
     /// <inheritdoc cref="SteppedTime.DateError"/>
@@ -158,6 +161,7 @@ internal sealed class ScriptedFleet : IDisposable
         var api = new RegistryApi(Store, Paths, _time, ReadInTurnAsync, _machines[0].Etcd)
         {
             Key = SimulatedMachine.ClusterKey,
+            KeptDeployments = KeptDeployments,
         };
         var parsed = FleetctlApplet.CreateCommand(new(screen.Context with { Time = _time }) { Api = api }).Parse(line);
         var exit = Task.FromResult(0);

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
@@ -107,10 +108,13 @@ public sealed class RenameTests : IDisposable
         BeginRename();
         _fleet.Pass(seconds);
 
-        _fleet.Expect(1, "start shop-db").Says("gives the data of shop-db.service to");
+        var start = _fleet.Begin("start shop-db", TestContext.Current.CancellationToken);
+        _fleet.Pass(0.1);
+        Assert.Matches("Waiting for the end of deployment 2|has taken that data over", start.Screen.Error);
         _fleet.Type("rollback --app shop");
 
         Assert.Equal(OperationPhase.Restored, _fleet.Finish());
+        _fleet.Until(() => start.Exit.IsCompleted);
         AssertHasData("db");
         Assert.Equal("shop-client=c shop-db=db shop-side=side", _fleet.Programs());
     }
@@ -148,12 +152,18 @@ public sealed class RenameTests : IDisposable
             ("side", Text("s", $"Sticky=true\nMachineOf={unit}.service\n[Unit]\nRequires={unit}.service\nAfter={unit}.service")));
     }
 
-    [Fact]
-    public void The_old_file_does_not_start_beside_its_successor()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(Deployment.Kept)]
+    public void The_old_file_does_not_start_beside_its_successor(int laterReleases)
     {
         string text = Text("db", "Sticky=true", "StateDirectory=db\n");
         _fleet.Type($"{Deploy} {_fleet.Folder(("db", text))}");
         _fleet.Type($"{Deploy} {_fleet.Folder(("pg", text))}");
+        for (int release = 0; release < laterReleases; release++)
+        {
+            _fleet.Type($"deploy --wait 0s --app shop {_fleet.Write("web.service", Text($"v{release}"))}");
+        }
 
         _fleet.Expect(1, $"deploy --app shop {_fleet.Write("db.service", text)}").Says("shares StateDirectory=db with shop-pg");
     }

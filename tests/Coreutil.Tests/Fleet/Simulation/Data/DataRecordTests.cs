@@ -58,10 +58,9 @@ public sealed class DataRecordTests : IDisposable
     [Fact]
     public void An_upgrade_moves_nothing_and_does_not_mix_the_data_of_two_services()
     {
-        _fleet.StartOn("m2", Service("Sticky=true"), "a");
-        _fleet.StartOn("m3", Service("Sticky=true", "other"), "b");
-        var same = _fleet.Registry.Jobs["a.service"].Unit;
-        _fleet.Do(cancel => _fleet.User.ReplaceFileAsync(_fleet.Registry.Jobs["b.service"], same, cancel));
+        _fleet.StartOn("m2", Service(""), "a");
+        _fleet.StartOn("m3", Service(""), "b");
+        _fleet.Do(cancel => _fleet.User.MarkDeployedAsync(["a.service", "b.service"], cancel));
         _fleet.Pass(15);
         _fleet.Stops.Clear();
         _fleet.RestartAll(isUpgrade: true);

@@ -15,15 +15,22 @@ internal sealed class SimulatedFleetctl
     private readonly SimulatedLink _link;
     private readonly CancellationTokenSource _interrupt = new();
     private readonly StringWriter _output = new();
+    private readonly (int Request, TimeSpan Time)? _sleep;
     private (RegistrySnapshot? Source, RegistrySnapshot Shown) _seen = (null, RegistrySnapshot.Empty);
     private int _noted;
+    private int _requests;
 
-    public SimulatedFleetctl(SimulatedCluster cluster, string line, IFilesApi? files = null)
+    /// <param name="kept">The length of an application's history.</param>
+    /// <param name="sleep">The process sleeps before this read of the registry or write, counted from its first write.</param>
+    public SimulatedFleetctl(
+        SimulatedCluster cluster, string line, IFilesApi? files = null, int kept = Deployment.Kept,
+        (int Request, TimeSpan Time)? sleep = null)
     {
+        _sleep = sleep;
         (_cluster, Line) = (cluster, line.Replace($"{cluster.Directory}/", "", StringComparison.Ordinal));
         _link = new(cluster.Store, cluster.Paths, "fleetctl", cluster.Time, cluster.Random, Mistake.None);
         cluster.Note($"$ fleetctl {Line}");
-        Ended = RunAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries), files);
+        Ended = RunAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries), files, kept);
     }
 
     public string Line { get; }
@@ -47,7 +54,7 @@ internal sealed class SimulatedFleetctl
         }
     }
 
-    private async Task<int> RunAsync(string[] arguments, IFilesApi? files)
+    private async Task<int> RunAsync(string[] arguments, IFilesApi? files, int kept)
     {
         var context = new AppletContext
         {
@@ -59,10 +66,11 @@ internal sealed class SimulatedFleetctl
             Environment = [],
             Time = _cluster.Time,
         };
-        var api = new RegistryApi(_link, _cluster.Paths, _cluster.Time, ReadAsync, _cluster.Machines[0].Etcd)
+        var api = new RegistryApi(new GuardedKeys(_link, SleepAsync), _cluster.Paths, _cluster.Time, ReadAsync, _cluster.Machines[0].Etcd)
         {
             Key = SimulatedMachine.ClusterKey,
             Files = files,
+            KeptDeployments = kept,
         };
         var parsed = FleetctlApplet.CreateCommand(new(context) { Api = api }).Parse(arguments);
         try
@@ -88,6 +96,7 @@ internal sealed class SimulatedFleetctl
     private async Task<RegistrySnapshot> ReadAsync(CancellationToken cancel)
     {
         NoteOutput();
+        await (_requests > 0 ? SleepAsync(cancel) : Task.CompletedTask);
         await _link.GetAsync(_cluster.Paths.Epoch, new(), cancel);
         var registry = _cluster.Registry;
         if (!ReferenceEquals(registry, _seen.Source))
@@ -98,6 +107,9 @@ internal sealed class SimulatedFleetctl
 
         return Line.StartsWith("deploy ", StringComparison.Ordinal) ? SimulatedRoutes.WithIngress(_seen.Shown) : _seen.Shown;
     }
+
+    private Task SleepAsync(CancellationToken cancel) =>
+        _requests++ == _sleep?.Request ? Task.Delay(_sleep.Value.Time, _cluster.Time, cancel) : Task.CompletedTask;
 
     private void NoteOutput()
     {

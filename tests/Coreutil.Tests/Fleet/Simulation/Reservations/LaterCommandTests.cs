@@ -79,7 +79,7 @@ public sealed class LaterCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("deploy", "has overtaken this one", "a-web=v3")]
+    [InlineData("deploy", "has overtaken this command", "a-web=v3")]
     [InlineData("destroy --app a", "a later destroy", "")]
     public void A_slow_build_replaces_nothing_that_began_later(string later, string reason, string running)
     {

@@ -15,6 +15,8 @@ public sealed class PausedCommandTests
     [InlineData("rollback --app a", "deploy", "a-web=later")]
     [InlineData("rollback --app a", "deploy worker", "a-worker=later")]
     [InlineData("rollback --app a", "destroy --app a", "")]
+    [InlineData("destroy --app a", "deploy", "a-web=later")]
+    [InlineData("destroy --app a", "deploy worker", "a-worker=later")]
     public void A_command_undoes_no_later_one_wherever_it_pauses(string earlier, string later, string running)
     {
         int step = 1;
@@ -38,10 +40,26 @@ public sealed class PausedCommandTests
         fleet.Do(pause.End);
 
         Assert.Equal((1, null), (fleet.End(rollback), fleet.Progress.Failure));
-        rollback.Screen.Error.Says("has overtaken this one");
+        rollback.Screen.Error.Says("has overtaken this command");
     }
 
-    /// <summary>Returns false if the earlier command has begun its deployment before this step.</summary>
+    [Fact]
+    public void Two_users_may_destroy_an_application_at_the_same_time()
+    {
+        using var fleet = new ScriptedFleet();
+        fleet.Type(Release(fleet, "v1"));
+        var pause = new Pause(fleet, step: 4);
+        var first = fleet.Begin("destroy --app a", pause.BeforeRead, TestContext.Current.CancellationToken);
+        fleet.Pass(5);
+        Assert.False(first.Exit.IsCompleted);
+
+        Assert.DoesNotContain("Cancelled", fleet.Fleetctl("destroy --app a").Text, StringComparison.Ordinal);
+        fleet.Do(pause.End);
+
+        Assert.Equal(0, fleet.End(first));
+    }
+
+    /// <summary>Returns false if the earlier command has begun its deployment, or destroyed its units, before this step.</summary>
     private static bool TryPause(int step, string earlier, string later, string running)
     {
         using var fleet = new ScriptedFleet();
@@ -50,7 +68,7 @@ public sealed class PausedCommandTests
         var pause = new Pause(fleet, step);
         var paused = fleet.Begin(Spell(earlier, "earlier"), pause.BeforeRead, TestContext.Current.CancellationToken);
         fleet.Pass(20);
-        if (fleet.Registry.Deployments.ContainsKey(3))
+        if (fleet.Registry.Deployments.ContainsKey(3) || fleet.Registry.Jobs.IsEmpty)
         {
             return false;
         }

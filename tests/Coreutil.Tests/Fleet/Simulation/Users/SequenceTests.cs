@@ -297,7 +297,7 @@ public sealed class SequenceTests : IDisposable
     {
         Type($"start {_fleet.Files(("db", Database()))}", "stop db", $"start {_fleet.Files(("pg", Database()))}");
 
-        _fleet.Expect(1, "start db").Says("pg.service has taken over StateDirectory=db");
+        _fleet.Expect(1, "start db").Says("pg.service, which has taken that data over");
         Type("stop pg", "start db");
 
         Assert.Equal("db/m1/db", _fleet.Running);
@@ -348,6 +348,9 @@ public sealed class SequenceTests : IDisposable
     public void A_surplus_instance_that_would_lose_its_machine_is_named_and_the_advice_works()
     {
         var peer = ("peer", Text("peer"));
+
+        // Of two units that conflict, the later one leaves.
+        Type(Deploy(peer, ("web@", Text("v1", "MachineOf=peer.service\nInstances=1"))));
         Type(Deploy(peer, ("web@", Text("v1", "MachineOf=peer.service\nInstances=2"))));
         string release = Deploy(peer, ("web@", Text("v2", "Conflicts=%p@*\nInstances=1")));
 

@@ -11,6 +11,9 @@ namespace Coreutil.Tests.Fleet.Simulation.Users;
 internal sealed class UserWorld : ClusterWorld, IUserCluster
 {
     private const int Moves = 12;
+
+    /// <summary>A story is too short to fill the real history, so a rule that depends on it would go unnoticed.</summary>
+    private const int KeptDeployments = 2;
     private readonly List<ProgramStart> _starts = [];
     private readonly Dictionary<SimulatedUnit, int> _running = [];
     private readonly RandomUser _user;
@@ -47,6 +50,8 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
 
     public bool CanReboot => true;
 
+    public bool CanSleep => true;
+
     public static UserSession Run(int seed, Mistake mistake = Mistake.None, List<string>? trace = null, bool isAlone = false)
     {
         UserWorld? world = null;
@@ -59,7 +64,9 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
         return world!._user.Session;
     }
 
-    public async Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout)
+    public Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout) => FleetctlAsync(line, timeout, sleep: null);
+
+    public async Task<(int Exit, string Output)> FleetctlAsync(string line, TimeSpan timeout, (int Request, TimeSpan Time)? sleep)
     {
         if (line.Has("--expire") && !_hasPreviewLoop)
         {
@@ -67,7 +74,7 @@ internal sealed class UserWorld : ClusterWorld, IUserCluster
             Array.ForEach(Cluster.Machines, machine => machine.RunPreviewLoop());
         }
 
-        var command = new SimulatedFleetctl(Cluster, line);
+        var command = new SimulatedFleetctl(Cluster, line, kept: KeptDeployments, sleep: sleep);
         using var timer = Cluster.Time.CreateTimer(_ => command.Interrupt(), null, timeout, Timeout.InfiniteTimeSpan);
         return (await command.Ended, command.Output);
     }

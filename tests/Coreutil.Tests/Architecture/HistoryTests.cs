@@ -1,0 +1,28 @@
+using System.Reflection;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Tests.Architecture;
+
+// docs/internals/data-model.md: the history is only a log, because it forgets. A rule asks the record of the application.
+public sealed class HistoryTests
+{
+    private static readonly string[] _assemblies =
+        ["Coreutil.Cluster", "Coreutil.Fleet", "Coreutil.Fleet.Agent", "Coreutil.Fleet.Control", "Coreutil.Fleet.Model", "Coreutil.Fleetctl"];
+
+    [Fact]
+    public void No_rule_reads_a_finished_deployment()
+    {
+        string[] storing = ["RegistrySnapshot", "RegistryView", "PreviewEvictions", "DeploymentPlanner", "ClusterBackupState"];
+        string[] recording = ["AppRecords", "AppResults", "AppIntents"];
+        string[] showing = ["RegistryOperations", "DeploymentRecords", "StatusReader", "Survey", "RecordedOperations", "ClusterMetrics"];
+        string[] rollingBack = ["DeployRequests", "RollbackRules"];
+        string[] alerting = ["OperationFaults"];
+        string[] cleaning = ["AppCleanup", "AppHistory", "OwnedFile", "RegistryCare", "RegistrySecrets"];
+        var history = typeof(RegistrySnapshot).GetProperty(nameof(RegistrySnapshot.Deployments))!.GetMethod!;
+
+        var readers = _assemblies.SelectMany(name => FolderDependencies.FindCallers(Assembly.Load(name), history));
+
+        string[] allowed = [.. storing, .. recording, .. showing, .. rollingBack, .. alerting, .. cleaning];
+        Assert.Equal(allowed.Order(), readers.Distinct().Order());
+    }
+}
