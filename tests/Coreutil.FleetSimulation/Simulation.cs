@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
 using Coreutil.Fleet;
-using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests.Operations;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Shared.Fleet;
 using Microsoft.AspNetCore.Http;

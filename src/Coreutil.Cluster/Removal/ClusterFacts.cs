@@ -3,11 +3,11 @@ using Coreutil.Cluster.Join;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Etcd.Client.Health;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Cluster.Removal;
 

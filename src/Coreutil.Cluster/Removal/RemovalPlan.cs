@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Coreutil.Cluster.Join;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Cluster.Removal;
 

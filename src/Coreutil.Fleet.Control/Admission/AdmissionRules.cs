@@ -1,9 +1,9 @@
 using Coreutil.Core.CommandLine;
-using Coreutil.Fleet.Admission.DataRules;
-using Coreutil.Fleet.Admission.Guests;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Admission.Rules;
+using Coreutil.Fleet.Data.Rules;
 using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Previews.Rules;
 
 namespace Coreutil.Fleet.Admission;
 
@@ -32,7 +32,7 @@ public static class AdmissionRules
         (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),
         (new StagingRule(), ErrorCode.OtherApp),
-        (new GuestRule(), ErrorCode.SharedWithPreview),
+        (new PreviewSharingRule(), ErrorCode.SharedWithPreview),
         (new ContainerNameRule(), ErrorCode.AddressInUse),
         (new SurgeRule(), ErrorCode.AddressInUse),
         (new SharedDataRule(), ErrorCode.DataInUse),

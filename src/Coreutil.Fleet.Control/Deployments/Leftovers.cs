@@ -3,7 +3,6 @@ using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Deployments;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Coreutil.Core.Go;
-using Coreutil.Fleet.Admission.DataRules;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Admission.Rules;
+using Coreutil.Fleet.Data.Rules;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;

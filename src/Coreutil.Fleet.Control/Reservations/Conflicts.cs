@@ -28,7 +28,7 @@ internal sealed record Intent(string Title, Reservation Needs)
     public bool IsOfPreview { get; init; }
 
     /// <summary>The deployment of a preview gives way to it.</summary>
-    public bool HaltsGuests { get; init; }
+    public bool HaltsPreviews { get; init; }
 
     public static Intent Of(Proposal units) =>
         For(units.Changed, units.Before, $"a command for {units.Changed.FirstOrDefault()?.Name}", Claims.OfUnits(units)) with

@@ -42,7 +42,7 @@ public interface IApplicationRegistry
     /// <summary>Writes such a record back before its unit is created. It never replaces another record.</summary>
     Task RestoreRunsAsync(string name, string record, CancellationToken cancel);
 
-    /// <summary>Changes the record of an application with compare-and-swap. Returns the index of the write, or 0 if it needs none.</summary>
+    /// <summary>Changes the record of an application with compare-and-swap. Returns the index of the write, or 0.</summary>
     /// <param name="change">Gets the record anew if another writer has come between. Null stands for no record.</param>
     Task<ulong> ChangeAppAsync(string app, Func<AppRecord?, AppRecord?> change, CancellationToken cancel);
 

@@ -179,7 +179,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         bool IsLeft(DataUse other) => !view.IsKept && !other.IsPlaced && other.Machine != machineId && view.Uses.Contains(other);
     }
 
-    /// <summary>The engine bars each new rival, so one that writes beside a recorded use has done so before that rule, or on purpose.</summary>
+    /// <summary>Notes whether a service writes, and beside whom. New rivals are barred, so these are from before that rule.</summary>
     private void RecordWriter(Job job, string machineId, DataPlace place)
     {
         if (DataView.RoleOf(job, place) != DataRole.Owner)

@@ -20,7 +20,8 @@ public sealed class WriterRule(DataCatalog records, TiedUnits ties, Func<string,
             select (Job: Job.Planned(step.Unit, file, step.Target), FormerName: step.Renames?.Unit);
         var coming = state.Planned.Concat(underWay);
         var renames = new Lazy<ILookup<string, string?>>(() => coming.ToLookup(unit => unit.Job.Name, unit => unit.FormerName));
-        return new(state.Data, new(state.Jobs.Values.Concat(coming.Select(unit => unit.Job))), unit => renames.Value[unit].FirstOrDefault());
+        var ties = new TiedUnits(state.Jobs.Values.Concat(coming.Select(unit => unit.Job)));
+        return new(state.Data, ties, unit => renames.Value[unit].FirstOrDefault());
     }
 
     /// <summary>True for a sticky service that runs, or that a timer, socket or path may start.</summary>

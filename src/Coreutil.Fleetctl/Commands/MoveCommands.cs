@@ -3,6 +3,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleetctl.Data;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Operations;

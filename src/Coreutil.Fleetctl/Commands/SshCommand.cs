@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;

@@ -3,6 +3,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Failover;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleetctl.Lists;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Units.Files;

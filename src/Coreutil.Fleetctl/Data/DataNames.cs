@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleetctl.Selection;
 using Coreutil.Fleetctl.Sessions;
 using Coreutil.Units.Files;

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Jobs;
 
 namespace Coreutil.Fleetctl.Import;

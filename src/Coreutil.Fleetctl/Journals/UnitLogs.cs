@@ -4,6 +4,7 @@ using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;

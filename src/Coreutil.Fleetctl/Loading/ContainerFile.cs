@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleetctl.Selection;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Supervisor.Loading;

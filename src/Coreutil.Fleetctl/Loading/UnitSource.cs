@@ -18,8 +18,10 @@ public sealed record UnitSource(UnitFile File, string Path = "", TextFile? Text 
     /// <summary>Returns the directory where a unit file's paths begin. An instance that links to its template has that one's.</summary>
     public static string DirectoryOf(string unitPath)
     {
-        string path = System.IO.Path.GetFullPath(unitPath);
-        return System.IO.Path.GetDirectoryName(System.IO.File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path)!;
+        // The file was read earlier, and a checkout may have removed it since.
+        var file = new FileInfo(unitPath);
+        var target = file.LinkTarget is null ? file : file.ResolveLinkTarget(returnFinalTarget: true)!;
+        return System.IO.Path.GetDirectoryName(target.FullName)!;
     }
 
     public static UnitFileResult Parse(string path, TextFile text) =>

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Coreutil.Core.Files;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 
 namespace Coreutil.Fleetctl.Loading;
 

@@ -5,6 +5,7 @@ using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Lists;
@@ -312,7 +313,7 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
 
         foreach (var step in deployment.Plan.Steps.Where(step => step is { RunsOnce: true, IsCheck: false, Machine: null }))
         {
-            context.Error.WriteLine($"{step.Unit} is a oneshot command. If it has begun with its new file, it keeps it.");
+            context.Error.WriteLine($"{step.Unit} is a oneshot command, so once its new file has started, the old one is not restored.");
         }
 
         foreach (var step in deployment.Plan.Steps.Where(step => step.Renames is not null && end.Phase == OperationPhase.Halted))

@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Fleetctl.Selection;
 

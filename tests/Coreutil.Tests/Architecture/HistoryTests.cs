@@ -6,8 +6,7 @@ namespace Coreutil.Tests.Architecture;
 // docs/internals/data-model.md: the history is only a log, because it forgets. A rule asks the record of the application.
 public sealed class HistoryTests
 {
-    private static readonly string[] _assemblies =
-        ["Coreutil.Cluster", "Coreutil.Fleet", "Coreutil.Fleet.Agent", "Coreutil.Fleet.Control", "Coreutil.Fleet.Model", "Coreutil.Fleetctl"];
+    private static readonly string[] _assemblies = ["Cluster", "Fleet", "Fleet.Agent", "Fleet.Control", "Fleet.Model", "Fleetctl"];
 
     [Fact]
     public void No_rule_reads_a_finished_deployment()
@@ -20,7 +19,7 @@ public sealed class HistoryTests
         string[] cleaning = ["AppCleanup", "AppHistory", "OwnedFile", "RegistryCare", "RegistrySecrets"];
         var history = typeof(RegistrySnapshot).GetProperty(nameof(RegistrySnapshot.Deployments))!.GetMethod!;
 
-        var readers = _assemblies.SelectMany(name => FolderDependencies.FindCallers(Assembly.Load(name), history));
+        var readers = _assemblies.SelectMany(name => FolderDependencies.FindCallers(Assembly.Load($"Coreutil.{name}"), history));
 
         string[] allowed = [.. storing, .. recording, .. showing, .. rollingBack, .. alerting, .. cleaning];
         Assert.Equal(allowed.Order(), readers.Distinct().Order());

@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Tests.Fleet;
 

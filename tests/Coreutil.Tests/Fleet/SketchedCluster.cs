@@ -1,7 +1,6 @@
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Jobs;
@@ -9,6 +8,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests.Operations;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
 using Coreutil.Units.Files;

@@ -25,13 +25,18 @@ internal sealed partial class Repair(UserSession session, UserOrders orders, IRe
     private static partial Regex OpenChoice();
 
     /// <summary>No deployment removes a sticky unit, except in a rename. So the user must destroy one that it no longer wants.</summary>
-    private static bool IsInTheWay(ListedUnit unit, AppFiles app, string error)
+    private bool IsInTheWay(ListedUnit unit, AppFiles app, string error)
     {
+        bool hasUnloadedDatabase = session.Sight.UnitsOf(app.Name)
+            .Any(other => other is { Tag.Role: Role.Database, IsTemplate: false, Desired: "inactive" });
         if (unit.Tag.Role == Role.Database)
         {
+            // The user has deployed it from an old checkout while its successor was unloaded.
+            bool isOfOldFile = hasUnloadedDatabase && app.Former.Any(file => file.Tag == unit.Tag) && unit.IsLaunched;
+
             // Only one instance can hand its copy to a plain unit.
             bool isSurplus = unit.Name.Has("@") && !unit.Name.Has("@1.") && error.Has($"with {unit.Name}, but each machine has its own");
-            return isSurplus || error.Has($"destroy {unit.Name}")
+            return isSurplus || isOfOldFile || error.Has($"destroy {unit.Name}")
                 || (error.Has(unit.Name) && error.Has("Choose the instances yourself"));
         }
 

@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Admission.DataRules;
 using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Data.Rules;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 

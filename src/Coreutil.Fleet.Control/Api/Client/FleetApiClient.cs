@@ -15,6 +15,7 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Releases;
+using Coreutil.Fleet.Reservations.Queue;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Units;
 using Coreutil.Units.Files;

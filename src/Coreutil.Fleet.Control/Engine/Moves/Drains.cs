@@ -100,8 +100,8 @@ public static class Drains
             string? fixture = planner.WhyFixed(group);
             string? lasting = fixture ?? WhyStuck(state, from);
             string? command = lasting is null ? planner.WhyBusy(group) : null;
-            bool isGuest = group.All(state.IsOfPreview);
-            string? hindrance = lasting ?? command ?? (isGuest
+            bool isOfPreview = group.All(state.IsOfPreview);
+            string? hindrance = lasting ?? command ?? (isOfPreview
                 ? Conflicts.FindHolder(group.Select(job => job.Name), state)?.ToString()
                 : rule.WhyNever(stops, drain.Limits.MaxUnavailable));
             if (hindrance is null && planner.Choose(group, _ => true) is { } to)
@@ -111,7 +111,7 @@ public static class Drains
             else
             {
                 string reason = hindrance ?? "no other machine fits";
-                var (isMeant, isBusy) = (fixture is not null || isGuest, command is not null && !isGuest);
+                var (isMeant, isBusy) = (fixture is not null || isOfPreview, command is not null && !isOfPreview);
                 stays.AddRange(group.Select(job => new Stay(job.Name, reason, isMeant, isBusy)));
             }
         }

@@ -23,7 +23,7 @@ internal static class MoveAdmission
     /// <summary>A drain loses nothing with a unit that its old machine could not load either.</summary>
     public static IEnumerable<Preparation> PreparationsOf(Move move, ClusterState state) => move.Units
         .Select(state.Jobs.GetValueOrDefault).OfType<Job>()
-        .Where(_ => !MoveStages.DrainsGuest(move, state))
+        .Where(_ => !MoveStages.DrainsPreview(move, state))
         .Where(job => move.Failure is null && (move.IsRepair || state.HoldersOf(job.Name).Any() || !move.IsProposed))
         .Select(job => PreparationRule.Of(job, move.To, state, "move", $"{move.Attempt}")).OfType<Preparation>();
 

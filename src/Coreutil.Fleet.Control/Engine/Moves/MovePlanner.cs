@@ -56,7 +56,7 @@ internal sealed class MovePlanner(ClusterState state)
         ImmutableArray<string> names = [.. group.Select(job => job.Name)];
         ImmutableArray<string> healthy = [.. names.Where(name => Readiness.IsPresumedHealthy(state, new(name)))];
         var move = new Move(names, healthy, from, to, IsDrain: state.Drains.ContainsKey(from), Limits: limits);
-        return MoveStages.DrainsGuest(move, state) ? move with { Healthy = [] } : move;
+        return MoveStages.DrainsPreview(move, state) ? move with { Healthy = [] } : move;
     }
 
     /// <summary>A dump must not leave while its database has no machine, because nobody knows yet where that will start.</summary>

@@ -31,16 +31,16 @@ public static class MoveStages
     public static string? WhyNot(Move move, ClusterState state, StopRule rule)
     {
         var stops = MovePlanner.StopsOf(move.Units, move.From, state, rule);
-        return DrainsGuest(move, state) ? null : WhyLast(move, state, rule) ?? rule.WhyNot(stops, LimitsOf(move).MaxUnavailable);
+        return DrainsPreview(move, state) ? null : WhyLast(move, state, rule) ?? rule.WhyNot(stops, LimitsOf(move).MaxUnavailable);
     }
 
     /// <summary>True if a drain moves the units of a preview. It waits neither for their downloads nor for their health.</summary>
-    public static bool DrainsGuest(Move move, ClusterState state) =>
+    public static bool DrainsPreview(Move move, ClusterState state) =>
         move.IsDrain && move.Units.All(name => state.Jobs.TryGetValue(name, out var job) && state.IsOfPreview(job));
 
     /// <inheritdoc cref="StopRule.WhyLast"/>
     public static string? WhyLast(Move move, ClusterState state, StopRule rule) =>
-        LimitsOf(move).KeepsLastInstance && !DrainsGuest(move, state)
+        LimitsOf(move).KeepsLastInstance && !DrainsPreview(move, state)
             ? rule.WhyLast(MovePlanner.StopsOf(move.Units, move.From, state, rule))
             : null;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Deployments;
-using Coreutil.Fleet.Deployments.Planning;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;

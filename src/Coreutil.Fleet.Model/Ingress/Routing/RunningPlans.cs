@@ -2,7 +2,6 @@ using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Ingress.Routing;
 

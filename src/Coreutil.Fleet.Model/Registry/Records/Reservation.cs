@@ -93,7 +93,7 @@ public sealed record CommandTarget(string? App = null)
 
     public bool SharesUnit(CommandTarget other) => Units.Select(Instance.ServiceOf).Intersect(other.Units.Select(Instance.ServiceOf)).Any();
 
-    /// <summary>True if this command could undo a later deployment. That of a secret names no units, and only a rollback undoes it.</summary>
+    /// <summary>True if this command could undo a later deployment. That of a secret names no units.</summary>
     public bool CouldUndo(CommandTarget later)
     {
         bool isWhole = (Kind == CommandKind.Destroy || IsPruning || later.IsPruning) && later.Units is not [];

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Agent.Inspection;
+using Coreutil.Fleet.Data;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Microsoft.AspNetCore.Http;

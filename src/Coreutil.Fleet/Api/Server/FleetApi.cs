@@ -1,10 +1,12 @@
 using Coreutil.Core.Tasks;
-using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Dashboard;
+using Coreutil.Fleet.Data.Requests;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Metrics;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests.Operations;
+using Coreutil.Fleet.Reservations.Queue;
 using Coreutil.Fleet.Settings;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;

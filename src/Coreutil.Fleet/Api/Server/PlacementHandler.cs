@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Fleet.Api.Server;

@@ -1,8 +1,9 @@
-using Coreutil.Fleet.Api.Operations;
+using Coreutil.Fleet.Data.Requests;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests.Operations;
 
 namespace Coreutil.Fleet.Api.Server;
 

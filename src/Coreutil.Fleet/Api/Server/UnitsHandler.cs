@@ -1,8 +1,8 @@
 using System.Net.Http.Headers;
-using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests.Operations;
 using Coreutil.Units;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;

@@ -3,9 +3,9 @@ using Coreutil.Cluster.Join;
 using Coreutil.Cluster.Removal;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleetctl.Lists;
 
 namespace Coreutil.Applets.Membership;

@@ -4,7 +4,7 @@ using Coreutil.Cluster.Tokens;
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Go;
 using Coreutil.Core.Terminals;
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleetctl.Lists;

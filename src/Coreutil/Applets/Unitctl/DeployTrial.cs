@@ -1,6 +1,6 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Loading;

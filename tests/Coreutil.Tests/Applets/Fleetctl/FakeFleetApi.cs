@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Data.Requests;
 using Coreutil.Fleet.Inspection;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Reservations.Queue;
 using Coreutil.Fleet.Uploads;
 using Coreutil.Tests.Applets.Fleetctl.Operations;
 using Coreutil.Tests.Fleet.Registry;

@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Admission.Guests;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Previews.Rules;
 
 namespace Coreutil.Tests.Fleet.Admission;
 

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Tests.Fleet.Api;
 

@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Backups;
-using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Data.Runs;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry;

@@ -1,5 +1,5 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
@@ -206,14 +206,17 @@ public sealed class DeployPlanningTests
     [InlineData("living", 21, false)]
     [InlineData("destroyed", 20, false)]
     [InlineData("destroyed", 21, true)]
-    public void Only_a_destroyed_application_loses_its_history_to_other_deployments(string app, int next, bool isForgotten)
+    [InlineData("destroyed", 21, false, true)]
+    public void Only_a_destroyed_application_loses_its_history_to_other_deployments(
+        string app, int next, bool isForgotten, bool isOfPreview = false)
     {
         _cluster.Run("living-web", Text("v"), app: "living");
         var first = _cluster.AddDeployment(OperationPhase.Done);
         _cluster.Set(first with { Plan = first.Plan with { App = app } });
         _cluster.RecordResults();
 
-        var expired = AppHistory.FindExpired(first with { Number = next }, Deployment.Kept, _cluster.Registry);
+        var later = first with { Number = next, Plan = first.Plan with { IsOfPreview = isOfPreview } };
+        var expired = AppHistory.FindExpired(later, Deployment.Kept, _cluster.Registry);
 
         Assert.Equal(isForgotten, expired.Contains(1));
     }

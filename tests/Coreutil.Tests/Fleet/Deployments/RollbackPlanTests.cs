@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Deployments.Planning;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;

@@ -37,6 +37,17 @@ public sealed class RollbackRulesTests
     }
 
     [Fact]
+    public async Task An_old_file_does_not_return_beside_a_peer_that_is_unloaded()
+    {
+        _cluster.Submit("peer", Text("p"));
+        _cluster.AddDeployment(OperationPhase.Done);
+
+        var rollback = DryRun(("web", Text("v1", "MachineOf=peer.service"))) with { Undoes = 1 };
+
+        (await _cluster.RefusalOfAsync(rollback)).Says("first run 'fleetctl load peer.service'");
+    }
+
+    [Fact]
     public async Task A_timer_returns_to_a_service_that_has_not_changed()
     {
         _cluster.Set(_cluster.Run("purge", Text("p")) with { TargetState = TargetState.Loaded });

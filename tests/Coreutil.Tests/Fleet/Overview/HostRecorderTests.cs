@@ -1,7 +1,7 @@
 using Coreutil.Etcd.Client;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Tests.Fleet.Overview;
 

@@ -1,8 +1,8 @@
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 using Coreutil.Units;
 
 namespace Coreutil.Tests.Fleet.Overview;

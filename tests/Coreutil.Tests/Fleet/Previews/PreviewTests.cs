@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Engine.Previews;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Previews.Expiry;
 using Coreutil.Fleet.Recovery;
 using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation;

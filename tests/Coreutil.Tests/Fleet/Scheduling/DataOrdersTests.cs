@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Data;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Scheduling;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests.Operations;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Tests.Fleet.Registry;
 using Coreutil.Tests.Raft.Simulation;

@@ -1,10 +1,11 @@
 using System.CommandLine.Invocation;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
-using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests;
+using Coreutil.Fleet.Requests.Operations;
 using Coreutil.Fleetctl;
 using Coreutil.Tests.Applets.Fleetctl;
 using Coreutil.Tests.Fleet.Registry;

@@ -163,6 +163,7 @@ public sealed class PackedPathsTests : IDisposable
         File.CreateSymbolicLink($"{_root}/web@2.service", "web@1.service");
 
         Assert.Equal($"{_root}/shop", UnitSource.DirectoryOf($"{_root}/web@2.service"));
+        Assert.Equal(_root, UnitSource.DirectoryOf($"{_root}/removed.service"));
     }
 
     [Fact]

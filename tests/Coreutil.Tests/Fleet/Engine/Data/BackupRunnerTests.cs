@@ -1,5 +1,5 @@
+using Coreutil.Fleet.Data.Runs;
 using Coreutil.Fleet.Deployments;
-using Coreutil.Fleet.Engine.Data;
 using Coreutil.Fleet.Engine.Runners;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Backups;

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Engine.Data;
+using Coreutil.Fleet.Data.Runs;
 using Coreutil.Fleet.Jobs.Backups;
 using Coreutil.Fleet.Registry.Data;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;

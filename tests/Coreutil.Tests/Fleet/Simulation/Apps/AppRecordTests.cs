@@ -119,8 +119,8 @@ public sealed class AppRecordTests : IDisposable
         var before = _fleet.Registry.Apps["a"];
         _fleet.Stops.Clear();
 
-        string key = _fleet.Paths.AppRecord("a");
-        _fleet.Do(cancel => stored is null ? _fleet.Store.DeleteAsync(key, new(), cancel) : _fleet.Store.SetAsync(key, stored, new(), cancel));
+        var (store, key) = (_fleet.Store, _fleet.Paths.AppRecord("a"));
+        _fleet.Do(cancel => stored is null ? store.DeleteAsync(key, new(), cancel) : store.SetAsync(key, stored, new(), cancel));
         _fleet.Pass(5);
 
         var after = _fleet.Registry.Apps["a"];

@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Data;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 

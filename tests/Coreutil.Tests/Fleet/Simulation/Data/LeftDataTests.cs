@@ -1,4 +1,4 @@
-using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Data.Requests;
 using static Coreutil.Tests.Fleet.Simulation.Data.DataFleet;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;
 

@@ -1,5 +1,5 @@
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 

@@ -1,6 +1,6 @@
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 

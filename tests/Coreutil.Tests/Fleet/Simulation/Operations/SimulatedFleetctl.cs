@@ -66,7 +66,8 @@ internal sealed class SimulatedFleetctl
             Environment = [],
             Time = _cluster.Time,
         };
-        var api = new RegistryApi(new GuardedKeys(_link, SleepAsync), _cluster.Paths, _cluster.Time, ReadAsync, _cluster.Machines[0].Etcd)
+        var keys = new GuardedKeys(_link, BeforeWriteAsync);
+        var api = new RegistryApi(keys, _cluster.Paths, _cluster.Time, ReadAsync, _cluster.Machines[0].Etcd)
         {
             Key = SimulatedMachine.ClusterKey,
             Files = files,
@@ -107,6 +108,10 @@ internal sealed class SimulatedFleetctl
 
         return Line.StartsWith("deploy ", StringComparison.Ordinal) ? SimulatedRoutes.WithIngress(_seen.Shown) : _seen.Shown;
     }
+
+    /// <summary>fleetd checks and deletes a unit within one request, so a <c>destroy</c> cannot sleep between the two.</summary>
+    private Task BeforeWriteAsync(CancellationToken cancel) =>
+        _requests > 0 && Line.StartsWith("destroy ", StringComparison.Ordinal) ? Task.CompletedTask : SleepAsync(cancel);
 
     private Task SleepAsync(CancellationToken cancel) =>
         _requests++ == _sleep?.Request ? Task.Delay(_sleep.Value.Time, _cluster.Time, cancel) : Task.CompletedTask;

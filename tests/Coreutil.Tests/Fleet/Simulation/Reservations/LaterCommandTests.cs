@@ -1,7 +1,7 @@
 using Coreutil.Fleet.Api;
-using Coreutil.Fleet.Api.Operations;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Requests.Operations;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;
 using static Coreutil.Tests.Fleet.Simulation.ScriptedFleet;

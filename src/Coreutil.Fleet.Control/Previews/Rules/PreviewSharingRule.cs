@@ -1,0 +1,76 @@
+using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
+
+namespace Coreutil.Fleet.Previews.Rules;
+
+/// <summary>A preview shares nothing with a permanent application by accident. What its user has stated is left out.</summary>
+internal sealed class PreviewSharingRule : IAdmissionRule
+{
+    /// <summary>Each note names another thing.</summary>
+    public int MostTexts => int.MaxValue;
+
+    public IEnumerable<Violation> Find(Outcome outcome)
+    {
+        var proposal = outcome.Proposal;
+        if (proposal is { Preview: null, Before.Previews.IsEmpty: true } || outcome.Changed.Count == 0)
+        {
+            return [];
+        }
+
+        var all = outcome.Units.Values.Where(job => !job.IsExtra).ToLookup(IsGuest);
+        var changed = outcome.Changed.ToLookup(IsGuest);
+        var harmful = FindUnstated(all[true].Concat(FindComingGuests(proposal)), changed[false]).Where(one => one.Harm is not null);
+        return JudgeGuests(FindUnstated(changed[true], all[false]), proposal).Concat(harmful.Select(one => JudgeOwner(one, proposal)));
+
+        bool IsGuest(Job job) => proposal.FindPreviewOf(job) is not null;
+
+        Sharing[] FindUnstated(IEnumerable<Job> guests, IEnumerable<Job> owners) =>
+        [
+            .. SharedThings.Find([.. guests], [.. owners])
+                .Where(one => proposal.FindPreviewOf(one.Guest)!.Shares?.Contains(one.Name) != true)
+                .OrderBy(one => one.Harm is null)
+                .DistinctBy(one => (one.Guest.App, one.Kind, one.Name, one.Harm is null ? "" : one.Risk)),
+        ];
+    }
+
+    /// <summary>Returns the units as the running deployments of other previews will make them. Those were admitted earlier.</summary>
+    private static IEnumerable<Job> FindComingGuests(Proposal proposal) =>
+        from deployment in proposal.Before.OpenDeployments
+        let app = deployment.Plan.App
+        where !deployment.IsRestoring && app != proposal.App && proposal.Before.FindPreview(app) is not null
+        from step in deployment.Plan.Steps
+        let file = proposal.Before.FindFile(step.To)
+        where file is not null
+        select Job.Planned(step.Unit, file, step.Target) with { App = app };
+
+    /// <summary>The stored files of a preview go on with what they share. A changed file brings other code, so it must state all.</summary>
+    private static IEnumerable<Violation> JudgeGuests(Sharing[] unstated, Proposal proposal)
+    {
+        bool bringsFiles = proposal is { IsDeployment: true, IsRollback: false }
+            && proposal.Changed.Any(job => proposal.Before.Jobs.GetValueOrDefault(job.Name)?.Unit != job.Unit);
+        if (unstated is not [] && (bringsFiles || proposal.IsIsolated))
+        {
+            return [Sharing.RefuseAll($"the preview {proposal.App} would touch production", unstated)];
+        }
+
+        return
+            from one in unstated
+            let text = $"{one}: give the preview its own, or deploy it with {Sharing.OptionFor(one)}"
+            select new Violation(KeyOf(one), text, one.Guest.Name) { Weight = Weight.IfNewUnlessRollback };
+    }
+
+    /// <summary>
+    /// The preview was there first, but would take the permanent unit's visitors, or delete its files. The refusal makes the deployment
+    /// of an application stop the preview (<see cref="PreviewEvictions"/>).
+    /// </summary>
+    private static Violation JudgeOwner(Sharing sharing, Proposal proposal)
+    {
+        string app = proposal.FindPreviewOf(sharing.Guest)!.App;
+        string text = $"{sharing}: change the preview, or run {Hint.ForApp(app, "destroy")}";
+        bool isOfUpstream = !proposal.IsDeployment && sharing.Owner.Application.Used is null;
+        return new(KeyOf(sharing), text, sharing.Owner.Name) { Weight = isOfUpstream ? Weight.Note : Weight.IfNew };
+    }
+
+    private static string KeyOf(Sharing one) => $"{one.Guest.App} {one.Name} {one.Risk}";
+}
