@@ -31,6 +31,7 @@ internal static class DataForecast
             return [];
         }
 
+        state = DataWriters.AfterStops(state);
         if (state.Jobs.Values.Any(job => IsUnsettled(job, state)))
         {
             var decisions = Schedule.Decide(state);

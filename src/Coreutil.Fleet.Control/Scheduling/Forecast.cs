@@ -66,6 +66,7 @@ internal static class Forecast
     /// <summary>Returns the cluster once the engine has nothing more to decide.</summary>
     public static ClusterState Settle(ClusterState state)
     {
+        state = DataWriters.AfterStops(state);
         for (int pass = 0; pass < MostPasses && Schedule.Decide(state).RemoveAll(decision => decision is Decision.Wait) is { IsEmpty: false } decisions; pass++)
         {
             state = state.With(decisions) with { States = state.States.RemoveRange(decisions.OfType<Decision.Unschedule>().Select(decision => decision.UnitName)) };

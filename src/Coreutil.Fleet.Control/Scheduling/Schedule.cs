@@ -109,7 +109,7 @@ public static class Schedule
             _ when FindCircular(job, board) is { } other => WhyNotBeside(other),
             _ when WhyHeld(job, state, board) is { } reason => reason,
             _ when job.Application.MissingSecret is { } secret => SecretVersion.WhyMissing(secret),
-            _ when fitting == 0 && WriterRule.FindObstacle(job, machineId: null, state, board) is { } writer => writer,
+            _ when fitting == 0 && DataWriters.FindObstacle(job, machineId: null, state, board) is { } writer => writer,
             _ when FindWaitForData(job, state, board) is { } wait => $"it {wait}",
             _ when machines.IsEmpty => "no machine is registered",
             _ when fitting == 0 => "no machine fits",
@@ -134,7 +134,7 @@ public static class Schedule
     internal static DataWait? FindWaitForData(Job job, ClusterState state, Board board)
     {
         var data = new DataPull(job, state, board);
-        if (data.IsFree || Choose(job, state, board) is not null || WriterRule.FindObstacle(job, machineId: null, state, board) is not null)
+        if (data.IsFree || Choose(job, state, board) is not null || DataWriters.FindObstacle(job, machineId: null, state, board) is not null)
         {
             return null;
         }
@@ -283,7 +283,7 @@ public static class Schedule
             return "its fleetd has ended";
         }
 
-        if (job.TargetMachine is null && WriterRule.FindObstacle(job, machine.Id, state, board) is { } writer)
+        if (job.TargetMachine is null && DataWriters.FindObstacle(job, machine.Id, state, board) is { } writer)
         {
             return writer;
         }
@@ -315,7 +315,7 @@ public static class Schedule
 
     private static Decision.Schedule? FindPlace(Job job, ClusterState state, Board board, Misfits misfits)
     {
-        if (FindCircular(job, board) is not null)
+        if (FindCircular(job, board) is not null || (!state.IsSettling && DataWriters.WhyTooEarly(job, state) is not null))
         {
             return null;
         }
@@ -442,12 +442,13 @@ public static class Schedule
         state.Move?.Takes(job.Name, machineId) != true && state.WhyTransferred(job, machineId) is null
         && board.Machines.TryGetValue(machineId, out var machine) && machine.LeavesWith?.Contains(job.Name) != false
         && (board.On(machineId).FindObstacle(job) ?? Ties.FindElsewhere(job, machineId, board)) is null
-        && (state.IsSettling || WriterRule.FindObstacle(job, machineId, state, board) is null);
+        && (state.IsSettling || DataWriters.FindObstacle(job, machineId, state, board) is null);
 
     /// <summary>Returns why a job must wait for its previous machine, or null.</summary>
     private static string? WhyHeld(Job job, ClusterState state, Board board) => state.HoldersOf(job.Name).ToArray() switch
     {
-        [] => state.IsSettling ? "the registry lost its data, and a machine that runs the unit may not have registered yet" : null,
+        [] when state.IsSettling => "the registry lost its data, and a machine that runs the unit may not have registered yet",
+        [] => DataWriters.WhyTooEarly(job, state),
         _ when FindHolderToKeep(job, state, board) is not null => null,
         var holders when Array.Find(holders, id => !state.Machines.ContainsKey(id)) is { } away => WhyAway(job, away, state),
         var holders => $"still stopping on Machine({holders[0]})",
@@ -484,7 +485,7 @@ public static class Schedule
             return "no machine is registered";
         }
 
-        if (WriterRule.FindObstacle(job, machineId: null, state, board) is { } writer)
+        if (DataWriters.FindObstacle(job, machineId: null, state, board) is { } writer)
         {
             return writer;
         }

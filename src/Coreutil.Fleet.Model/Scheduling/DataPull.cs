@@ -67,7 +67,7 @@ public sealed class DataPull
 
         var views = DataView.PlacesOf(job).Where(IsNew).Select(place => new DataView(job, place, state));
         var missed = views.FirstOrDefault(view => view.IsStrict && view.IsAwayOn(machineId) && !HasOwnerThere(view));
-        return missed is null ? WriterRule.WhySecond(job, machineId, state) : DataTexts.Where(missed, state);
+        return missed is null ? DataWriters.WhyBarred(job, machineId, state) : DataTexts.Where(missed, state);
 
         // A unit without a record must not restart just because it, or another user of its data, becomes strict.
         bool IsNew(DataPlace place)

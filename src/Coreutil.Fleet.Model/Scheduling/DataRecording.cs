@@ -8,6 +8,7 @@ namespace Coreutil.Fleet.Scheduling;
 public sealed class DataRecording(ClusterState first, DateTimeOffset now)
 {
     private readonly DataCatalog _before = first.Data;
+    private readonly WriterRule _writerRule = WriterRule.Of(first);
     private readonly HashSet<DataPlace> _touched = [];
 
     /// <summary>The cluster with the new records.</summary>
@@ -187,11 +188,9 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
             return;
         }
 
-        bool isWriter = WriterRule.PlacesOf(job).Contains(place);
-        var writers = isWriter ? WriterRule.FindRecordedWriters(place, State) : [];
-        var rule = WriterRule.Of(State);
-        var rivals = writers.Where(other => rule.AreRivals(job, other.Job, place)).ToLookup(other => other.Job.Name, other => other.Job);
-        string[] services = [.. rivals.Select(rival => rival.First().Service).Distinct()];
+        var writers = WriterRule.PlacesOf(job).Contains(place) ? DataWriters.FindRecorded(place, State) : [];
+        var rivals = _writerRule.FindRivals(job, place, writers.Select(writer => writer.Job)).Select(rival => rival.Name).ToHashSet();
+        string[] services = [.. rivals.Select(Instance.ServiceOf).Distinct()];
         Set(place, UsesOf(place).Select(Update));
 
         DataUse Update(DataUse use)

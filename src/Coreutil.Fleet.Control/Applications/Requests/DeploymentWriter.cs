@@ -20,14 +20,13 @@ internal sealed class DeploymentWriter(OperationContext context)
     {
         var (plan, snapshot) = (deployment.Plan, planner.Snapshot);
         string name = plan.App ?? "";
-        var blank = AppRecords.Find(name, snapshot) is null ? AppIntents.Begin(name, snapshot) : null;
+        bool isNew = plan.App is not null && AppRecords.Find(name, snapshot) is null;
         await RegistryCall.RunAsync(context.Registry.ChangeAppAsync(name, Change, cancel));
         return deployment with { Plan = plan };
 
         AppRecord Change(AppRecord? found)
         {
-            // The record without a name never ends, and other commands write it at the same time.
-            var app = (name.Length == 0 ? null : blank) ?? found ?? AppRecord.Create(name);
+            var app = isNew ? AppIntents.Begin(name, snapshot) : found ?? AppRecord.Create(name);
             plan = plan with { AppId = app.Id };
             return AppIntents.Add(app, plan, snapshot) with { Shares = planner.Scope.Proposal.Shares };
         }

@@ -32,14 +32,12 @@ internal sealed class SharedDataRule : IAdmissionRule
         {
             foreach (var claim in DataClaim.DataOf(job))
             {
-                var sharers = outcome.FindSharing(job, claim).Select(use => use.Job);
-                var rivals = sharers.Where(other => rule.AreRivals(job, other, claim.Data!));
-                var excluding = rivals.FirstOrDefault(other => rule.Excludes(job, other, claim.Data!));
-                if (excluding is not null && !MayBeTiedLater(job, excluding, claim, outcome))
+                var users = outcome.FindSharing(job, claim).Select(use => use.Job);
+                if (rule.FindExcluding(job, claim.Data!, users) is { } excluding && !MayBeTiedLater(job, excluding, claim, outcome))
                 {
                     yield return new($"{job.Name} {claim.Place}", DescribeRefusal(job, claim, excluding, outcome), job.Name);
                 }
-                else if ((rivals.FirstOrDefault() ?? FindStoppedOwner(job, sharers, claim, outcome)) is { } other)
+                else if ((rule.FindSharers(job, claim.Data!, users).FirstOrDefault() ?? FindStopped(job, claim, users, rule)) is { } other)
                 {
                     yield return new($"{job.Name} {claim.Place} note", DescribeNote(job, claim, other), job.Name) { Weight = Weight.Note };
                 }
@@ -52,9 +50,9 @@ internal sealed class SharedDataRule : IAdmissionRule
         outcome.Proposal.Kind == ProposalKind.SingleUnit && job.Service != other.Service && !outcome.HasUsed(job, claim);
 
     /// <summary>A user hands data over by stopping one unit and starting another.</summary>
-    private static Job? FindStoppedOwner(Job job, IEnumerable<Job> sharers, DataClaim claim, Outcome outcome) => sharers
+    private static Job? FindStopped(Job job, DataClaim claim, IEnumerable<Job> users, WriterRule rule) => users
         .Where(other => other.IsStopped && DataView.RoleOf(other, claim.Data!) == DataRole.Owner)
-        .FirstOrDefault(other => !WriterRule.NeverMeet(job, other) && !outcome.Ties.AreTied(job, other));
+        .FirstOrDefault(other => rule.AreUnrelated(job, other));
 
     private static string DescribeRefusal(Job job, DataClaim claim, Job writer, Outcome outcome)
     {

@@ -16,7 +16,12 @@ public sealed partial class WarningListTests
         "src/Coreutil.Fleetctl",
         "src/Coreutil.Fleet.Control/Admission",
         "src/Coreutil.Fleet.Control/Api",
+        "src/Coreutil.Fleet.Control/Applications",
+        "src/Coreutil.Fleet.Control/Data",
         "src/Coreutil.Fleet.Control/Engine",
+        "src/Coreutil.Fleet.Control/Previews",
+        "src/Coreutil.Fleet.Control/Requests",
+        "src/Coreutil.Fleet.Control/Reservations",
     ];
 
     [Fact]

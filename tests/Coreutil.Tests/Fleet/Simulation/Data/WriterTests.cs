@@ -31,6 +31,28 @@ public sealed class WriterTests : IDisposable
         Assert.Equal("new/m2/db", _fleet.Running);
     }
 
+    [Theory]
+    [InlineData("stop --no-block old", false)]
+    [InlineData("stop --no-block old", true)]
+    [InlineData("destroy old", false)]
+    public void The_next_writer_starts_only_when_the_last_one_has_ended(string command, bool isLoaded)
+    {
+        var host = _fleet.Machines[1].Host;
+        string slow = ScriptedFleet.Text("db", Sticky, "StateDirectory=db\n").Replace("StopSec=5", "StopSec=60", StringComparison.Ordinal);
+        _fleet.StartOn("m2", slow, "new");
+        _fleet.Type(isLoaded ? "stop new" : "unload new");
+        _fleet.Start(slow, "old");
+        var beside = new List<string>();
+        host.OnRun += _ => beside.AddRange(host.Units.Where(unit => unit.HasProcess).Select(unit => unit.Name));
+
+        Assert.Equal(0, _fleet.Fleetctl(command).Exit);
+        Assert.Equal(0, _fleet.Fleetctl("start new").Exit);
+        _fleet.Pass(90);
+
+        Assert.Equal("new/m2/db", _fleet.Running);
+        Assert.DoesNotContain("old.service", beside);
+    }
+
     [Fact]
     public void Of_two_writers_that_arrive_together_one_runs()
     {
