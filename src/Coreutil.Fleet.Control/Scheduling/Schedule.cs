@@ -134,7 +134,8 @@ public static class Schedule
     internal static DataWait? FindWaitForData(Job job, ClusterState state, Board board)
     {
         var data = new DataPull(job, state, board);
-        if (data.IsFree || Choose(job, state, board) is not null || DataWriters.FindObstacle(job, machineId: null, state, board) is not null)
+        bool awaitsWriter = DataWriters.FindObstacle(job, machineId: null, state, board) is not null;
+        if (data.IsFree || awaitsWriter || Choose(job, state, board) is not null)
         {
             return null;
         }

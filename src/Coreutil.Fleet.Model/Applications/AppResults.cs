@@ -22,7 +22,11 @@ internal static class AppResults
         var own = apps.GetValueOrDefault(name) ?? AppRecord.Create(name);
 
         // A command of an earlier release has not stored what it wanted, and a lost record has taken that along.
-        own = ended.Plan.AppId == own.Id ? own : AppIntents.Add(own, ended.Plan, snapshot);
+        if (ended.Plan.AppId is null || !snapshot.Apps.ContainsKey(name))
+        {
+            own = AppIntents.Add(own with { Id = ended.Plan.AppId ?? own.Id }, ended.Plan, snapshot);
+        }
+
         own = ended.Progress.Phase == OperationPhase.Done ? AddSuccess(own, ended.Plan) : AddFailure(own, ended);
         return apps.SetItem(name, own with
         {

@@ -51,7 +51,9 @@ public sealed class UpstreamSnapshotTests : Etcdctl3Bench
         await using var upstream = await StartUpstreamAsync();
         using var source = ClientOf(upstream.Url);
         await source.PutAsync("long", lease: (await source.GrantAsync(3600, id: 1)).ID);
-        await source.PutAsync("short", lease: (await source.GrantAsync(3, id: 2)).ID);
+
+        // It must outlast the save and the first read, also on a busy machine.
+        await source.PutAsync("short", lease: (await source.GrantAsync(10, id: 2)).ID);
         await CtlAsync(upstream.Url, $"snapshot save {Saved}");
 
         await CtlAsync(Own, Restore);

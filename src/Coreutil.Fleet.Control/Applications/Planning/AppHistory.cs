@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Applications.Planning;
 
@@ -12,9 +13,16 @@ internal static class AppHistory
         living.UnionWith(snapshot.OpenDeployments.Append(next).Select(deployment => deployment.Plan.App));
         return
             from history in snapshot.Deployments.Values.Append(next).GroupBy(deployment => deployment.Plan.App)
-            from old in living.Contains(history.Key) ? history.SkipLast(kept) : history.Where(one => one.Number <= next.Number - kept)
+            from old in living.Contains(history.Key) ? FindOld(history) : history.Where(one => one.Number <= next.Number - kept)
             where AppRecords.MayForget(old, snapshot) && !IsSpared(old)
             select old.Number;
+
+        // The running release can still be rolled back after a pipeline has failed many times.
+        IEnumerable<Deployment> FindOld(IEnumerable<Deployment> history)
+        {
+            int? lastGood = history.LastOrDefault(one => one.Progress.Phase == OperationPhase.Done)?.Number;
+            return history.SkipLast(kept).Where(one => one.Number != lastGood);
+        }
 
         // A preview takes nothing from a permanent application, also not from one whose first deployment has failed.
         bool IsSpared(Deployment old) => next.Plan.IsOfPreview && !old.Plan.IsOfPreview && old.Plan.App != next.Plan.App;

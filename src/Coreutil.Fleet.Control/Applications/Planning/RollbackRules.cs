@@ -60,12 +60,9 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
     /// <summary>Returns why the rollback must not begin, or null.</summary>
     public string? WhyRefused(DeployScope scope, StepOverrides overrides)
     {
-        // A preview that has become permanent or is stopped has not ended.
-        string? app = undone.Plan.App;
-        bool isOfPresentApp = AppRecords.Find(app, snapshot) is { Id: var id } && id == (undone.Plan.AppId ?? id);
-        if (undone.Plan.IsOfPreview && !isOfPresentApp)
+        if (WhyEnded() is { } ended)
         {
-            return $"the preview {app} has ended, and its units would return without a deadline: deploy it again with --expire";
+            return ended;
         }
 
         var changed = FindCovered(scope.Files).Where(next => !overrides.Kept.Contains(next.Name))
@@ -106,6 +103,25 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
 
         string advice = undone.Plan.Secret is null ? "deploy the old files" : "use 'fleetctl secret set' if all units should get the value";
         return $"it would change {other.Name}, which is not in the application {app}: {advice}";
+    }
+
+    /// <summary>A rollback would bring back only a part of an application that is gone, without its deadline and its checks.</summary>
+    private string? WhyEnded()
+    {
+        if (undone.Plan.App is not { } app)
+        {
+            return null;
+        }
+
+        if (AppRecords.Find(app, snapshot) is not { } present)
+        {
+            return undone.Plan.IsOfPreview
+                ? $"the preview {app} has ended, and its units would return without a deadline: deploy it again with --expire"
+                : $"the application {app} was destroyed, so only a part of it would return: deploy its files";
+        }
+
+        bool isOfPresent = (undone.Plan.AppId ?? present.Id) == present.Id;
+        return isOfPresent ? null : $"deployment {undone.Number} is of an earlier application named {app}: deploy the files that you want";
     }
 
     private string? WhyIncomplete(IEnumerable<Job> starting, Dictionary<string, StoredUnit> files)

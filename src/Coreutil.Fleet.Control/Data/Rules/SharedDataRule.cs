@@ -65,8 +65,15 @@ internal sealed class SharedDataRule : IAdmissionRule
         return Describe(job, $"{claim}", writer.Name) + (claim.Data!.Kind == DataKind.Volume ? "" : AdviseCache(job));
     }
 
-    private static string DescribeNote(Job job, DataClaim claim, Job other) => other.Service == job.Service
-        ? $"{job.Name} shares {claim} with {other.Name}, but each machine has its own: only instances on one machine see the same files, "
-            + "and %i in the name gives each instance its own"
-        : Describe(job, $"{claim}", other.Name);
+    private static string DescribeNote(Job job, DataClaim claim, Job other)
+    {
+        string cause = $"{job.Name} shares {claim} with {other.Name}";
+        if (other.Service == job.Service)
+        {
+            return $"{cause}, but each machine has its own: only instances on one machine see the same files, "
+                + "and %i in the name gives each instance its own";
+        }
+
+        return other.IsStopped ? $"{cause}, and takes that data over while the other is stopped" : Describe(job, $"{claim}", other.Name);
+    }
 }

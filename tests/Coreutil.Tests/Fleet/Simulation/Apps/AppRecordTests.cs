@@ -81,7 +81,34 @@ public sealed class AppRecordTests : IDisposable
         _fleet.Type("destroy --app pr");
         _fleet.Type(_fleet.Deploy("pr", _web));
 
-        _fleet.Expect(1, "rollback --app pr 2").Says("the preview pr has ended");
+        _fleet.Expect(1, "rollback --app pr 2").Says("deployment 2 is of an earlier application named pr");
+    }
+
+    [Fact]
+    public void A_rollback_brings_no_part_of_a_destroyed_application_back()
+    {
+        _fleet.Type(_fleet.Deploy("a", _web, ("worker", Text("v1"))));
+        _fleet.Type(_fleet.Deploy("a", _web));
+        _fleet.Type("destroy --app a");
+
+        _fleet.Expect(1, "rollback --app a").Says("the application a was destroyed");
+
+        Assert.Empty(_fleet.Registry.Jobs);
+    }
+
+    [Fact]
+    public void Failed_deployments_do_not_push_the_running_release_out_of_the_history()
+    {
+        _fleet.Type(_fleet.Deploy("a", _web));
+        _fleet.Type(_fleet.Deploy("a", ("web", Text("v2"))));
+        for (int attempt = 0; attempt <= _fleet.KeptDeployments; attempt++)
+        {
+            _fleet.Expect(1, $"{_fleet.Deploy("a", ("web", Text("false")))} --timeout 20s");
+        }
+
+        _fleet.Type("rollback --app a 2");
+
+        Assert.Equal("a-web=v1", _fleet.Programs());
     }
 
     [Fact]
@@ -124,6 +151,7 @@ public sealed class AppRecordTests : IDisposable
         _fleet.Pass(5);
 
         var after = _fleet.Registry.Apps["a"];
+        Assert.Equal(before.Id, after.Id);
         Assert.Equal(before.PrunedRuns, after.PrunedRuns);
         Assert.Equal(before.GoodFiles, after.GoodFiles);
         Assert.Equal(["a-web.service"], after.Files.Keys);
