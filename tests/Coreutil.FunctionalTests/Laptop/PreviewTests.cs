@@ -46,8 +46,8 @@ public sealed class PreviewTests
 
     private const string AllKeys = "etcdctl ls --recursive /_coreos.com/fleet";
 
-    // The departures expire by themselves, and the other keys are rings or caches.
-    private const string ListKeys = $"{AllKeys} | grep -E 'x-previews/|x-data/|pr-' | grep -vE 'x-departed/'";
+    // The departures expire by themselves, the record of an application goes with its history, and the other keys are rings or caches.
+    private const string ListKeys = $"{AllKeys} | grep -E 'x-previews/|x-data/|pr-' | grep -vE 'x-departed/|x-apps/'";
     private const string ListFiles = "find /var/{lib,cache,log} /run/fleet -name '*pr-[0-9]*' -o -name '*.seen' -o -path '*/volumes/*/*'";
 
     // etcd's log grows with each write, until a snapshot cuts it.

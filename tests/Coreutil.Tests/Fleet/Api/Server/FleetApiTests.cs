@@ -12,6 +12,7 @@ using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Secrets;
 using Coreutil.Fleet.Settings;
 using Coreutil.Fleet.Supplies;
@@ -81,6 +82,20 @@ public sealed partial class FleetApiTests : IAsyncLifetime
         Assert.Equal(ids, (await _client.ListUnitsAsync(Cancel)).Select(unit => unit.Name));
         Assert.Equal(ids, (await _client.ListMachinesAsync(Cancel)).Select(machine => machine.Id));
         Assert.Equal(ids, (await _client.ListStatesAsync(Cancel)).Select(state => state.Name));
+    }
+
+    [Fact]
+    public async Task A_command_that_a_later_one_has_cancelled_destroys_no_unit()
+    {
+        using var later = new FleetApiClient(_config.Listen[0]);
+        await CreateAsync(Unit, TargetState.Inactive);
+        await _client.AnnounceAsync(new("shop") { Kind = CommandKind.Destroy }, Cancel);
+        await later.CancelAsync(new(new("shop"), "rollback"), Cancel);
+
+        var refused = await Assert.ThrowsAsync<FleetApiException>(() => _client.DeleteUnitAsync(Unit, Cancel));
+
+        Assert.Contains("has cancelled this command", refused.Message, StringComparison.Ordinal);
+        Assert.True(await later.DeleteUnitAsync(Unit, Cancel));
     }
 
     [Fact]
