@@ -30,7 +30,12 @@ internal sealed class CarelessUser(UserSession session, IUserCluster cluster, Se
             return;
         }
 
-        await session.RunAsync(_orders.For("destroy", random.Of<ListedUnit>(templates)));
+        var template = random.Of<ListedUnit>(templates);
+        var order = _orders.For("destroy", template);
+
+        // With --app, a template stands for its instances too.
+        var instances = session.Sight.Units.Where(unit => order.Arguments.Has("--app") && unit.IsInstanceOf(template));
+        await session.RunAsync(order with { Units = [template.Name, .. instances.Select(unit => unit.Name)] });
         if (random.Chance(40))
         {
             await session.RunAsync(UserOrders.DestroyAll(app, session.Sight));

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Reservations;
@@ -120,6 +121,17 @@ public sealed class AppRecordTests : IDisposable
         Forget();
 
         Assert.Equal(["a"], _fleet.Registry.Apps.Keys);
+    }
+
+    [Fact]
+    public void The_record_of_a_first_deployment_stays_while_its_command_writes()
+    {
+        var app = AppRecord.Create("a");
+        var ticket = new Ticket("a deployment of a", Reservation.None) { Target = new("a") };
+        var writing = RegistrySnapshot.Empty with { Tickets = RegistrySnapshot.Empty.Tickets.Add("id", ticket) };
+
+        Assert.NotNull(AppCleanup.Tidy(app, writing));
+        Assert.Null(AppCleanup.Tidy(app, RegistrySnapshot.Empty));
     }
 
     [Fact]
