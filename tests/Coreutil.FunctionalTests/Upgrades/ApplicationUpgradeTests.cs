@@ -39,7 +39,7 @@ public sealed class ApplicationUpgradeTests
             fleetctl deploy --wait 0s --app pair pair
             fleetctl deploy --wait 0s --app blog blog
             touch broken; echo Environment=RELEASE=2 >>blog/web.service
-            fleetctl deploy --wait 2s --app blog blog || fleetctl history --app blog | grep halted
+            fleetctl deploy --wait 2s --timeout 10s --app blog blog || fleetctl history --app blog | grep halted
             """);
         string runs = await host.ShellAsync(Runs);
 
