@@ -99,7 +99,8 @@ internal sealed class UnitKeyRules(RegistryKeys paths, string ownId, Func<IMembe
         return Store.Read(paths.JobObject(unit)) is null && ReadRunningHash(unit, machineId) is { } hash
             && Store.ReadAll(paths.Deployments).Any(record => record.Value.Contains(hash, StringComparison.Ordinal));
 
-        bool IsMarked(string name) => (Store.Read(paths.App(name)) ?? Store.Read(paths.Deployed(name))) is not null;
+        bool IsMarked(string name) =>
+            OperationJson.ReadUnit(name, createdIndex: 0, part => Store.Read($"{paths.Job(name)}/{part}")).IsDeployed;
     }
 
     private KeyedFile? Find(string unit, string hash)

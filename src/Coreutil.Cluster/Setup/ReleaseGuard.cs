@@ -1,5 +1,7 @@
 using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Migrations.History;
+using Coreutil.Fleet.Registry;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Cluster.Setup;
 
@@ -28,7 +30,8 @@ public static class ReleaseGuard
         }
     }
 
-    /// <summary>Undoes the migration that a later upgrade must repeat. Without a store, that is left to the next member.</summary>
+    /// <summary>Undoes the migrations, so that the earlier release reads the registry, and a later upgrade repeats them.</summary>
+    /// <exception cref="SetupException">The store does not answer.</exception>
     public static async Task PrepareDowngradeAsync(ClusterDirectory cluster, TimeProvider time, CancellationToken cancel)
     {
         if (cluster.Roster is not { Own.IsWorker: false })
@@ -39,11 +42,14 @@ public static class ReleaseGuard
         try
         {
             using var store = new ClusterStore(cluster, InstalledServices.StoreSocket, time);
+            var registry = new EtcdRegistry(store.Keys, store.Paths, new(store.Keys, store.Paths, time, NullLogger.Instance));
+            await registry.RevertMigrationAsync(cancel);
             await FormerKeyAccess.ForgetAsync(store.Keys, store.Paths, cancel);
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure))
         {
-            // The downgrade may be the repair of that store.
+            throw new SetupException($"cannot turn the records of applications back: {failure.Message}. "
+                + "Repeat this when etcd answers, or see \"From the saved records\" in the guide to upgrades");
         }
     }
 }

@@ -78,7 +78,7 @@ public sealed partial class PreviewData(
             await _locks.RunAsync(claim.Place, () => ReleaseAsync(claim, unit.Unit, cancel), cancel);
         }
 
-        if (id is null || FindPreview(await ReadAsync(cancel), id) is not { } preview)
+        if (id is null || await FindPreviewAsync(id, cancel) is not { } preview)
         {
             return;
         }
@@ -152,26 +152,27 @@ public sealed partial class PreviewData(
         // The preview of a later claim may be missing from this reading.
         var claims = _claims;
         int keysBefore = _keysSet;
-        var previews = await ReadAsync(cancel);
-        foreach (var claim in claims.Where(claim => FindPreview(previews, claim.Preview) is null))
+        var previews = await RegistryTree.ReadPreviewsAsync(keys, layout, cancel);
+        var holders = (await keys.ListFilesAsync(layout.Previews, cancel)).ToDictionary(node => node.Key, node => node.Value);
+        foreach (var claim in claims.Where(claim => previews.GetValueOrDefault(claim.Preview) is null))
         {
             Drop(claim, "stays, because its application is no preview any more");
         }
 
-        foreach (var claim in claims.Where(claim => FindPreview(previews, claim.Preview) is { IsActive: false }))
+        foreach (var claim in claims.Where(claim => previews.GetValueOrDefault(claim.Preview) is { IsActive: false }))
         {
             string key = layout.PreviewHolder(claim.Preview, machineId);
             string? failure = null;
             var deletion = _locks.RunAsync(claim.Place, () => DeleteIfEndedAsync(claim, cancel), cancel);
             await ExpectedFailure.TryAsync(deletion, reason => failure = reason);
-            if (failure is not null && string.IsNullOrEmpty(previews.GetValueOrDefault(key)))
+            if (failure is not null && string.IsNullOrEmpty(holders.GetValueOrDefault(key)))
             {
                 await keys.SetAsync(key, failure, new(), cancel);
             }
         }
 
         // The load of the unit that needs the place reports a failure.
-        foreach (var claim in claims.Where(claim => FindAside(claim, FindPreview(previews, claim.Preview)) is not null))
+        foreach (var claim in claims.Where(claim => FindAside(claim, previews.GetValueOrDefault(claim.Preview)) is not null))
         {
             await ExpectedFailure.TryAsync(_locks.RunAsync(claim.Place, () => SetAsideIfTakenAsync(claim, cancel), cancel));
         }
@@ -182,7 +183,7 @@ public sealed partial class PreviewData(
 
         // A key that was set after the first reading is left to the next sweep.
         bool hasNewKeys = _keysSet != keysBefore;
-        foreach (string key in previews.Keys.Where(key => key.EndsWith($"/holders/{machineId}", StringComparison.Ordinal)).Except(needed))
+        foreach (string key in holders.Keys.Where(key => key.EndsWith($"/holders/{machineId}", StringComparison.Ordinal)).Except(needed))
         {
             await keys.DeleteIfPresentAsync(key, cancel);
         }
@@ -256,7 +257,7 @@ public sealed partial class PreviewData(
     /// <summary>It looks at the claim and the preview again, because the wait for the lock may have been long.</summary>
     private async Task DeleteIfEndedAsync(DataClaim claim, CancellationToken cancel)
     {
-        if (_claims.Contains(claim) && FindPreview(await ReadAsync(cancel), claim.Preview) is { IsActive: false })
+        if (_claims.Contains(claim) && await FindPreviewAsync(claim.Preview, cancel) is { IsActive: false })
         {
             await DeleteAsync(claim, cancel);
         }
@@ -266,7 +267,7 @@ public sealed partial class PreviewData(
     /// <exception cref="IOException">The files cannot be moved at present.</exception>
     private async Task SetAsideIfTakenAsync(DataClaim claim, CancellationToken cancel)
     {
-        if (!_claims.Contains(claim) || FindAside(claim, FindPreview(await ReadAsync(cancel), claim.Preview)) is not { } aside)
+        if (!_claims.Contains(claim) || FindAside(claim, await FindPreviewAsync(claim.Preview, cancel)) is not { } aside)
         {
             return;
         }
@@ -330,11 +331,8 @@ public sealed partial class PreviewData(
         }
     }
 
-    private async Task<Dictionary<string, string?>> ReadAsync(CancellationToken cancel) =>
-        (await keys.ListFilesAsync(layout.Previews, cancel)).ToDictionary(node => node.Key, node => node.Value);
-
-    private Preview? FindPreview(Dictionary<string, string?> previews, string id) =>
-        OperationJson.ReadPreview(previews.GetValueOrDefault(layout.Preview(id)));
+    private async Task<Preview?> FindPreviewAsync(string id, CancellationToken cancel) =>
+        (await RegistryTree.ReadPreviewsAsync(keys, layout, cancel)).GetValueOrDefault(id);
 
     /// <param name="Unit">The first user, whose file does not name the volumes of its image.</param>
     private sealed record DataClaim(string Preview, string Identity, string Unit, DataPlace Place);

@@ -44,8 +44,8 @@ public interface IOperationsApi
 
     Task<AppEntry[]> ListAppsAsync(CancellationToken cancel);
 
-    /// <summary>Begins the removal of a preview. A repeated request tells how far that has come.</summary>
-    Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel);
+    /// <summary>Begins the removal of an application or a preview. Repeat the request until that has ended.</summary>
+    Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel);
 
     /// <summary>Returns the launched units that do not work, and will not without a further command.</summary>
     Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel);
@@ -122,7 +122,8 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
     public string? Message { get; init; }
 }
 
-public sealed record AppEntry(string Name, ImmutableArray<string> Units, Preview? Preview = null);
+/// <param name="Id">Null while an engine of the previous release may lead, which would not remove the application.</param>
+public sealed record AppEntry(string Name, ImmutableArray<string> Units, Preview? Preview = null, string? Id = null);
 
 /// <param name="Warnings">Names each machine that has not deleted its data yet.</param>
 public sealed record PreviewEnd(bool IsRemoved, string[] Warnings);

@@ -50,9 +50,10 @@ internal static class Leftovers
     public static HashSet<string> FindUnproven(RegistrySnapshot snapshot) =>
     [
         .. from app in AppRecords.Of(snapshot).Values
-           from unit in app.Unproven
-           where snapshot.Jobs.TryGetValue(unit, out var job) && (job.App ?? "") == app.Name
-           select unit,
+           where app.Unproven is not []
+           from job in snapshot.Jobs.Values
+           where (job.App ?? "") == app.Name && app.Unproven.Contains(job.Id)
+           select job.Name,
     ];
 
     /// <summary>True if a unit that has its file already needs a step all the same.</summary>

@@ -21,6 +21,7 @@ internal sealed class DataRecorder(EngineWrites writes, TimeProvider time)
         bool hasNewMachines = _imported != (planner, state.Machines);
         if (hasNewMachines)
         {
+            recording.Identify(planner.Registry.Snapshot.Previews.Values);
             recording.FollowDisks();
         }
 

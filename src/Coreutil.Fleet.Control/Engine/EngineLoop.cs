@@ -395,6 +395,8 @@ public sealed class EngineLoop(
             Writes.Note(await _operations.RunAsync(state, planner.Registry, (_leaderships, _lapses, reading), cancel));
         }
 
+        await Writes.RemoveEndedAsync(snapshot, cancel);
+        await registry.MigrateAsync(snapshot, cancel);
         if (time.GetElapsedTime(_tidied) >= _tidyPeriod)
         {
             _tidied = time.GetTimestamp();

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Applications;
+using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Migrations.History;
 using Coreutil.Fleet.Registry;
@@ -111,7 +112,7 @@ internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, T
 
         // A deployment's own record comes last, so another leader repeats all other writes.
         var apps = AppRecords.Of(snapshot).Values.ToLookup(app => concerned.Contains(app.Name));
-        await WriteAllAsync(DeployedUnits.FindUnmarked(snapshot), name => registry.MarkDeployedAsync([name], cancel), cancel);
+        await WriteAllAsync(DeployedUnits.FindUnmarked(snapshot), name => registry.SetOwnerAsync([name], app: null, cancel), cancel);
         await WriteAllAsync(apps[false], StoreAsync, cancel);
         await WriteAllAsync(apps[true], StoreAsync, cancel);
         return true;
@@ -125,6 +126,18 @@ internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, T
                 // A command's write starts another pass, which then adds to it.
                 Note(await registry.ChangeAppAsync(app.Name, found => OperationJson.WriteApp(found) == known ? wanted : found, cancel));
             }
+        }
+    }
+
+    /// <summary>Takes the next step in the removal of the applications that have been destroyed.</summary>
+    public async Task RemoveEndedAsync(RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        await WriteAllAsync(AppRemoval.FindNextUnits(snapshot), name => registry.DestroyJobAsync(name, cancel), cancel);
+        foreach (var app in AppRemoval.FindRemoved(snapshot))
+        {
+            Note(await registry.ChangeAppAsync(app.Name, End, cancel));
+
+            AppRecord? End(AppRecord? found) => found?.Revision == app.Revision ? found with { State = AppState.Ended } : found;
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, F
             Previews = snapshot.Previews.RemoveRange(ids),
             Jobs = snapshot.Jobs.RemoveRange(units),
             StatesByUnit = snapshot.StatesByUnit.RemoveRange(units),
-            Data = data.Aggregate(snapshot.Data, (catalog, record) => catalog.With(record.Place, [])),
+            Data = data.Aggregate(snapshot.Data, (catalog, record) => catalog.With(record.Place, null)),
             Deployments = snapshot.Deployments.RemoveRange(running.Select(deployment => deployment.Number)),
         };
     }

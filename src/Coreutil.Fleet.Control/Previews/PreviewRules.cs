@@ -79,9 +79,9 @@ internal static class PreviewRules
         return clients.SelectMany(job => job.Application.Connections).Select(connection => connection.Service).Intersect(services).Any();
     }
 
-    /// <summary>True if the record of the data goes with the preview, because no other application has used it.</summary>
+    /// <summary>True if the record of the data goes with the preview.</summary>
     public static bool Owns(Preview preview, DataRecord data) =>
-        data.Uses.All(use => use.App == preview.App) && !preview.EarlierData.Contains(data.Place.Key);
+        data.Id is null ? FormerRecords.HasCreated(preview, data) : data.Preview == preview.Id;
 
     /// <summary>Returns the units of the preview with their runs, in the order of their removal.</summary>
     public static Job[] UnitsOf(Preview preview, RegistrySnapshot snapshot) =>

@@ -77,7 +77,7 @@ internal static class Claims
         {
             claims.AddRange([.. AddressesOf(job), .. SecretsOf(job, proposal.Before)]);
             claims.AddRange(MemoryOf(job).Select(claim => claim with { Use = memoryUse }));
-            claims.AddRange(AppDataRule.IsJudged(job, proposal) ? DataOf(job, Reservation.Exclusive) : []);
+            claims.AddRange(proposal.ChecksDataOf(job) ? DataOf(job, Reservation.Exclusive) : []);
         }
 
         bool mayConflict = claims.Count > 0 || (proposal.Changed.Count > 0 && proposal.Before.OpenDeployments.Any());

@@ -114,11 +114,11 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         return Array.FindAll(view.Uses, use => use.Unit == unit || !spared.Contains(use.Machine));
     }
 
-    private DataView ViewOf(string unit, DataPlace place)
-    {
-        var job = state.Jobs.GetValueOrDefault(unit) ?? new() { Name = unit, Unit = new("", ""), TargetState = TargetState.Inactive };
-        return new(job, place, state);
-    }
+    private DataView ViewOf(string unit, DataPlace place) => new(JobOf(unit), place, state);
+
+    /// <summary>A unit that is gone may return with any file, so it demands nothing.</summary>
+    private Job JobOf(string unit) =>
+        state.Jobs.GetValueOrDefault(unit) ?? new() { Name = unit, Unit = new("", ""), TargetState = TargetState.Inactive };
 
     private string Label(string machineId) => DataTexts.Label(machineId, state);
 
@@ -201,7 +201,8 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         DataUse[] affected = [.. views.SelectMany(view => FindAffected(unit, view))];
         var leaving = affected.Where(use => use.IsPlaced && use.Machine != chosen).Select(use => use.Unit);
         var blank = state.Machines.Keys.Except(affected.Select(use => use.Machine)).Except(strays.Select(one => one.Machine)).ToArray();
-        foreach (var job in (chosen is null ? leaving.Prepend(unit) : leaving).Select(state.Jobs.GetValueOrDefault).OfType<Job>())
+        var concerned = leaving.Select(state.Jobs.GetValueOrDefault).OfType<Job>();
+        foreach (var job in chosen is null ? concerned.Prepend(JobOf(unit)) : concerned)
         {
             if (chosen is not null && !(isForced && AwaitsNewFile(job, chosen)) && FindObstacle(job, chosen, board) is { } obstacle)
             {

@@ -16,17 +16,18 @@ public static class AppCleanup
 
         // A command writes the record before its deployment.
         bool isAwaited = snapshot.Tickets.Values.Any(ticket => ticket.Target?.App == app.Name);
-        if (recorded is [] && !isAwaited && !AppRecords.IsInUse(app, snapshot))
+        if (recorded is [] && app.Previews is [] && !isAwaited && !AppRecords.IsInUse(app, snapshot))
         {
             return null;
         }
 
+        var units = snapshot.Jobs.Values.Select(job => job.Id);
         return app with
         {
             Recorded = recorded,
             Halted = Array.FindAll(app.Halted, number => snapshot.Deployments.GetValueOrDefault(number)?.HasNewFiles(snapshot) == true),
-            Unproven = Array.FindAll(app.Unproven, snapshot.Jobs.ContainsKey),
-            Switched = Array.FindAll(app.Switched, snapshot.Jobs.ContainsKey),
+            Unproven = app.Unproven is [] ? [] : [.. app.Unproven.Intersect(units)],
+            Switched = app.Switched is [] ? [] : [.. app.Switched.Intersect(units)],
             PassedFiles = Array.FindAll(app.PassedFiles, snapshot.UnitFiles.ContainsKey),
             TriedSecrets = Array.FindAll(app.TriedSecrets, secret => snapshot.CurrentSecret(secret.Name) == secret),
             Renames = Array.FindAll(app.Renames, HasUnit),

@@ -7,8 +7,11 @@ namespace Coreutil.Fleet.Applications;
 public static class AppIntents
 {
     /// <summary>Returns the record of a new application, which inherits nothing from the deployments that its name has had.</summary>
-    public static AppRecord Begin(string name, RegistrySnapshot snapshot) => AppRecord.Create(name) with
+    /// <param name="ended">The record of the last application of this name, or null.</param>
+    public static AppRecord Begin(string name, AppRecord? ended, RegistrySnapshot snapshot) => AppRecord.Create(name) with
     {
+        Revision = ended?.Revision ?? 0,
+        Previews = ended?.Previews ?? [],
         Recorded = [.. snapshot.Deployments.Values.Where(one => one.Plan.App == name).Select(one => one.Number)],
     };
 
@@ -24,7 +27,8 @@ public static class AppIntents
 
         // The units without an application have nothing in common, and may be thousands.
         var earlier = app.Name.Length == 0 ? [] : app.Files.Where(file => HasUnitOrData(file.Key));
-        return app with { Files = given.UnionBy(earlier, file => file.Key).ToDictionary(), IsPreview = plan.IsOfPreview };
+        var files = given.UnionBy(earlier, file => file.Key).ToDictionary();
+        return app with { Files = files, IsPreview = plan.IsOfPreview, State = app.State == AppState.Ended ? AppState.Live : app.State };
 
         bool HasUnitOrData(string unit) => snapshot.Jobs.ContainsKey(unit) || snapshot.Data.UsedBy(unit).Any();
     }

@@ -21,11 +21,15 @@ public static class AppRecords
         Of(snapshot).GetValueOrDefault(app ?? "") is { } record && !HasEnded(record, snapshot) ? record : null;
 
     /// <summary>
-    /// True if a user has destroyed the application, or if its preview has been removed. One that a rollback has emptied goes on, and so
-    /// does one whose first deployment has failed.
+    /// True if a user has destroyed the application or each of its units, or if its preview has been removed. One that a rollback has
+    /// emptied goes on, and so does one whose first deployment has failed.
     /// </summary>
     public static bool HasEnded(AppRecord app, RegistrySnapshot snapshot) =>
-        (app.IsPreview || app.GoodFiles.Count > 0) && !IsInUse(app, snapshot);
+        (app.State != AppState.Live || app.IsPreview || app.GoodFiles.Count > 0) && !IsInUse(app, snapshot);
+
+    /// <summary>True if a later command has been applied since that of the plan.</summary>
+    public static bool IsOvertaken(DeployPlan plan, RegistrySnapshot snapshot) =>
+        snapshot.Apps.GetValueOrDefault(plan.App ?? "")?.Revision > plan.AppRevision;
 
     /// <summary>Returns the deployments that are over, and whose results no stored record has.</summary>
     public static IEnumerable<Deployment> FindUnrecorded(RegistrySnapshot snapshot) =>
@@ -45,7 +49,7 @@ public static class AppRecords
 
     /// <summary>Returns the unit that the rename has left, or null.</summary>
     public static Job? FindOld(UnitRename rename, RegistrySnapshot snapshot) =>
-        snapshot.Jobs.GetValueOrDefault(rename.From) is { } old && old.CreatedIndex <= rename.KnownIndex ? old : null;
+        snapshot.Jobs.GetValueOrDefault(rename.From) is { } old && old.Id == rename.FromId ? old : null;
 
     internal static bool IsInUse(AppRecord app, RegistrySnapshot snapshot) => app.Name.Length == 0
         || snapshot.FindPreview(app.Name) is not null

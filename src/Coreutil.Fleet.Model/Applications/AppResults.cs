@@ -27,13 +27,13 @@ internal static class AppResults
             own = AppIntents.Add(own with { Id = ended.Plan.AppId ?? own.Id }, ended.Plan, snapshot);
         }
 
-        own = ended.Progress.Phase == OperationPhase.Done ? AddSuccess(own, ended.Plan) : AddFailure(own, ended);
+        own = ended.Progress.Phase == OperationPhase.Done ? AddSuccess(own, ended.Plan, snapshot) : AddFailure(own, ended, snapshot);
         return apps.SetItem(name, own with
         {
             Recorded = [.. own.Recorded, ended.Number],
-            Switched = [.. own.Switched.Union(FindSwitched(ended.Plan))],
+            Switched = [.. own.Switched.Union(IdsOf(FindSwitched(ended.Plan), snapshot))],
             TriedSecrets = [.. own.TriedSecrets.Union(ended.Plan.AllSecrets.Select(change => change.To))],
-            Renames = AddRenames(own.Renames, ended),
+            Renames = AddRenames(own.Renames, ended, snapshot),
             PrunedRuns = [.. own.PrunedRuns, .. FindPruned(ended)],
         });
     }
@@ -60,19 +60,19 @@ internal static class AppResults
         bool IsReplaced(DeployStep step) => files.ContainsKey(step.Unit) || files.ContainsKey(Instance.ServiceOf(step.Unit));
     }
 
-    private static AppRecord AddSuccess(AppRecord app, DeployPlan plan) => app with
+    private static AppRecord AddSuccess(AppRecord app, DeployPlan plan, RegistrySnapshot snapshot) => app with
     {
         GoodFiles = plan.Secret is null ? plan.Files ?? [] : app.GoodFiles,
-        Unproven = [.. app.Unproven.Except(plan.Files?.Keys ?? plan.Steps.Select(step => step.Unit))],
+        Unproven = [.. app.Unproven.Except(IdsOf(plan.Files?.Keys ?? plan.Steps.Select(step => step.Unit), snapshot))],
         PassedFiles = [.. app.PassedFiles.Union(plan.TrialFiles ?? [])],
     };
 
-    private static AppRecord AddFailure(AppRecord app, Deployment failed)
+    private static AppRecord AddFailure(AppRecord app, Deployment failed, RegistrySnapshot snapshot)
     {
         var created = failed.Plan.Steps.Where(step => step is { From: null, Target: TargetState.Launched, RunsOnce: false, Renames: null });
         return app with
         {
-            Unproven = [.. app.Unproven.Union(created.Select(step => step.Unit))],
+            Unproven = [.. app.Unproven.Union(IdsOf(created.Select(step => step.Unit), snapshot))],
             Halted = failed.Progress.Phase == OperationPhase.Halted ? [.. app.Halted, failed.Number] : app.Halted,
         };
     }
@@ -84,7 +84,7 @@ internal static class AppResults
         select step.Unit;
 
     /// <summary>A deployment of the old unit's file shows that its user knows the state of that unit.</summary>
-    private static UnitRename[] AddRenames(UnitRename[] earlier, Deployment ended)
+    private static UnitRename[] AddRenames(UnitRename[] earlier, Deployment ended, RegistrySnapshot snapshot)
     {
         var (_, plan, progress) = ended;
         bool hasFailed = progress is { Phase: OperationPhase.Halted } or { Phase: OperationPhase.Done, Error: not null };
@@ -93,10 +93,15 @@ internal static class AppResults
             from step in plan.Steps
             where step.Renames is not null
             let old = step.Renames
-            select new UnitRename(old.Unit, step.Unit, hasFailed && old.Target != TargetState.Inactive, plan.KnownIndex);
+            let left = snapshot.Jobs.GetValueOrDefault(old.Unit)
+            let id = left?.CreatedIndex <= plan.KnownIndex ? left.Id : null
+            select new UnitRename(old.Unit, step.Unit, hasFailed && old.Target != TargetState.Inactive, id);
         var kept = earlier.Select(rename => rename with { IsUnfinished = rename.IsUnfinished && !deployed.Contains(rename.From) });
         return [.. added.UnionBy(kept, rename => (rename.From, rename.To))];
     }
+
+    private static IEnumerable<string> IdsOf(IEnumerable<string> units, RegistrySnapshot snapshot) =>
+        units.Select(snapshot.Jobs.GetValueOrDefault).OfType<Job>().Select(job => job.Id);
 
     private static IEnumerable<PrunedRun> FindPruned(Deployment ended) =>
         from removal in ended.Plan.Removals

@@ -19,7 +19,8 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         ["states", var unit, var id] => id == worker.Id && (value is null || (Has(unit) && HasOwnEndpoint(unit, value))),
         ["x-supplies", _, var id] => id == worker.Id,
         ["x-baselines", var id] => id == worker.Id,
-        ["x-previews", var preview, "holders", var id] => id == worker.Id && (value is null || read(paths.Preview(preview)) is not null),
+        ["x-previews", var preview, "holders", var id] =>
+            id == worker.Id && (value is null || read(key) is not null || IsAssigned(preview)),
         ["job", var unit, "job-state"] => value is null ? prevValue == worker.Id : value == worker.Id && Has(unit),
         ["job", var unit, "x-runs"] => value is not null && Has(unit),
         ["state", var unit] => Has(unit) || (value is null && read(key) is null),
@@ -38,6 +39,11 @@ public sealed class WorkerRights(Host worker, RegistryKeys paths, Func<string, s
         "x-lost" => value is null,
         _ => false,
     };
+
+    /// <summary>True if the worker has a unit of the preview, or restores its data.</summary>
+    private bool IsAssigned(string preview) => read(paths.Assignment(worker.Id)) is { } text
+        && RegistryJson.ReadAssignment(text) is { } orders
+        && (orders.Previews.ContainsValue(preview) || orders.Preparations.Any(one => one.Task?.Preview == preview));
 
     /// <summary>The record of a former machine opens that machine's journal of the unit.</summary>
     private bool IsOwnDeparture(string name, string value) =>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 
 namespace Coreutil.Fleet.Jobs;
 
@@ -6,6 +7,10 @@ namespace Coreutil.Fleet.Jobs;
 public sealed record Job
 {
     public required string Name { get; init; }
+
+    /// <summary>A later unit of the same name has another one.</summary>
+    [AllowNull]
+    public string Id { get => field ?? UnitRecord.IdOf(Name, CreatedIndex); init; }
 
     public required StoredUnit Unit { get; init; }
 

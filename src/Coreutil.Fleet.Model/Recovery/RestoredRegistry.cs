@@ -87,9 +87,15 @@ public sealed class RestoredRegistry(IKeysApi keys, RegistryKeys layout)
         await keys.SetAsync(layout.Lineage, string.Join(' ', lineage), new(), cancel);
 
         // A user may have prolonged a preview after the backup, or made it permanent.
-        foreach (var preview in _snapshot.Previews.Values)
+        foreach (var app in _snapshot.Apps.Values.Where(app => app.Previews is not []))
         {
-            await keys.SetAsync(layout.Preview(preview.Id), OperationJson.WritePreview(preview with { Deadline = null }), new(), cancel);
+            var suspended = app with { Previews = Array.ConvertAll(app.Previews, preview => preview with { Deadline = null }) };
+            await keys.SetAsync(layout.AppRecord(app.Name), OperationJson.WriteApp(suspended), new(), cancel);
+        }
+
+        foreach (var preview in _snapshot.FormerPreviews.Values.Select(preview => preview with { Deadline = null }))
+        {
+            await keys.SetAsync(FormerRecords.KeyOf(preview, layout), OperationJson.WritePreview(preview), new(), cancel);
         }
 
         // They may have ended after the backup, and must not run again.

@@ -132,6 +132,9 @@ public sealed record DeployPlan(
     /// <summary>The <see cref="Applications.AppRecord.Id"/> of that application. Null unless the command has written the record.</summary>
     public string? AppId { get; init; }
 
+    /// <summary>The revision that the command has given that record. A higher one means that a later command has been applied.</summary>
+    public int? AppRevision { get; init; }
+
     /// <summary>The units that are destroyed when all steps have succeeded.</summary>
     public DeployRemoval[] Removals { get => field ?? []; init; }
 

@@ -17,6 +17,9 @@ public sealed partial class EtcdRegistry
     /// </summary>
     private const int BarringVersion = 100;
 
+    /// <summary>Bars the engine of 0.7.0 too, and does not expire.</summary>
+    private const int LastingBar = 101;
+
     private const int MostSwaps = 5;
 
     private static readonly TimeSpan _repairTtl = TimeSpan.FromDays(1);
@@ -99,24 +102,6 @@ public sealed partial class EtcdRegistry
     public Task RestoreRunsAsync(string name, string record, CancellationToken cancel) =>
         SwapAsync(paths.Runs(name), text => text is null, record, cancel);
 
-    public async Task<ulong> ChangeAppAsync(string app, Func<AppRecord?, AppRecord?> change, CancellationToken cancel)
-    {
-        while (true)
-        {
-            var found = await keys.FindAsync(paths.AppRecord(app), cancel);
-            string? wanted = OperationJson.WriteApp(change(OperationJson.ReadApp(app, found?.Value)));
-            if (wanted == found?.Value)
-            {
-                return 0;
-            }
-
-            if (await keys.SwapAsync(paths.AppRecord(app), found, wanted, cancel) is > 0 and var index)
-            {
-                return index;
-            }
-        }
-    }
-
     public Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel) =>
         keys.SetAsync(paths.Repairs(name), JsonSerializer.Serialize(record, OperationJson.Default.RepairRecord), new(_repairTtl), cancel);
 
@@ -139,20 +124,6 @@ public sealed partial class EtcdRegistry
 
     public Task<ulong> RemoveBackupAsync(BackupRecord present, CancellationToken cancel) => SwapBackupAsync(present, value: null, cancel);
 
-    public async Task<bool> ChangePreviewAsync(Preview? present, Preview? wanted, CancellationToken cancel)
-    {
-        string id = (present ?? wanted)!.Id;
-        bool isWritten = await SwapAsync(paths.Preview(id), IsPresent, OperationJson.WritePreview(wanted), cancel) > 0;
-        if (isWritten && wanted is null)
-        {
-            await TryDeleteAsync($"{paths.Previews}/{id}", new(IsRecursive: true), cancel);
-        }
-
-        return isWritten;
-
-        bool IsPresent(string? text) => OperationJson.WritePreview(OperationJson.ReadPreview(text)) == OperationJson.WritePreview(present);
-    }
-
     public async Task<ulong> MarkDataAsync(string machineId, string time, CancellationToken cancel) =>
         (await keys.SetAsync(paths.DataMark(machineId), time, new(), cancel)).Node.ModifiedIndex;
 
@@ -163,7 +134,8 @@ public sealed partial class EtcdRegistry
             return false;
         }
 
-        await keys.SetAsync(paths.EngineVersion, BarringVersion.ToString(CultureInfo.InvariantCulture), new(ttl), cancel);
+        string lasting = LastingBar.ToString(CultureInfo.InvariantCulture);
+        await SwapAsync(paths.EngineVersion, text => text != lasting, BarringVersion.ToString(CultureInfo.InvariantCulture), cancel, ttl);
         return true;
     }
 

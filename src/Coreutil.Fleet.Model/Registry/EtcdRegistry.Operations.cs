@@ -35,9 +35,6 @@ public sealed partial class EtcdRegistry
     public Task ForgetDeploymentsAsync(IEnumerable<int> numbers, CancellationToken cancel) =>
         Waiting.EachAsync(numbers, Writers, number => TryDeleteAsync(paths.Deployment(number), new(IsRecursive: true), cancel));
 
-    public Task SetAppAsync(IEnumerable<string> units, string app, CancellationToken cancel) =>
-        Waiting.EachAsync(units, Writers, name => EchoAsync(keys.SetAsync(paths.App(name), app, new(), cancel), cancel));
-
     public Task NoteForcedStopAsync(ForcedStop stop, CancellationToken cancel)
     {
         string json = JsonSerializer.Serialize(stop, OperationJson.Default.ForcedStop);
@@ -49,17 +46,6 @@ public sealed partial class EtcdRegistry
         .. (await keys.ListFilesAsync(paths.ForcedStops, cancel)).OrderBy(node => node.ModifiedIndex)
             .Select(node => OperationJson.TryRead(node.Value, OperationJson.Default.ForcedStop)).OfType<ForcedStop>(),
     ];
-
-    public Task MarkDeployedAsync(IEnumerable<string> units, CancellationToken cancel) =>
-        Waiting.EachAsync(units, Writers, name => keys.SetAsync(paths.Deployed(name), "true", new(), cancel));
-
-    public Task InheritAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel) =>
-        snapshot.Jobs.GetValueOrDefault(Instance.ServiceOf(name)) switch
-        {
-            { App: { } app } => SetAppAsync([name], app, cancel),
-            { IsDeployed: true } => MarkDeployedAsync([name], cancel),
-            _ => Task.CompletedTask,
-        };
 
     public Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel) => SwapAsync(
         paths.DeployProgress(deployment.Number),
@@ -116,15 +102,6 @@ public sealed partial class EtcdRegistry
 
     public async Task<ulong> SetPreparationsAsync(ImmutableArray<Preparation> preparations, CancellationToken cancel) =>
         (await keys.SetAsync(paths.Preparations, OperationJson.WritePreparations(preparations), new(), cancel)).Node.ModifiedIndex;
-
-    public Task KeepStickyAsync(string name, string? hash, CancellationToken cancel) =>
-        hash is null ? TryDeleteAsync(paths.Sticky(name), new(), cancel) : keys.SetAsync(paths.Sticky(name), hash, new(), cancel);
-
-    public async Task<ulong> RelocateAsync(string name, Relocation relocation, CancellationToken cancel)
-    {
-        string value = JsonSerializer.Serialize(relocation, OperationJson.Default.Relocation);
-        return (await keys.SetAsync(paths.Relocation(name), value, new(), cancel)).Node.ModifiedIndex;
-    }
 
     public async Task<ulong> SetTicketAsync(string id, Ticket ticket, TimeSpan ttl, bool isRenewal, CancellationToken cancel)
     {

@@ -82,8 +82,6 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         }
     }
 
-    public Task MarkSetByUserAsync(string name, CancellationToken cancel) => keys.SetAsync(paths.Manual(name), "true", new(), cancel);
-
     public Task SwapTargetStateAsync(string name, TargetState present, TargetState wanted, CancellationToken cancel) =>
         SwapAsync(paths.TargetState(name), text => text == present.ToWireName(), wanted.ToWireName(), cancel);
 
@@ -280,7 +278,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
         string? stored = await TryReadAsync(paths.EngineVersion, new(), cancel);
         if (stored is not null && (!int.TryParse(stored, NumberStyles.Integer, CultureInfo.InvariantCulture, out int current) || current >= version))
         {
-            return current == version || current == BarringVersion;
+            return current == version || current is BarringVersion or LastingBar;
         }
 
         // Another engine may write at the same moment. The next read then shows its value.

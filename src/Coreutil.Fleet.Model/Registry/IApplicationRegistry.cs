@@ -42,9 +42,28 @@ public interface IApplicationRegistry
     /// <summary>Writes such a record back before its unit is created. It never replaces another record.</summary>
     Task RestoreRunsAsync(string name, string record, CancellationToken cancel);
 
-    /// <summary>Changes the record of an application with compare-and-swap. Returns the index of the write, or 0.</summary>
+    /// <summary>Makes present or coming units deployed ones, until they are destroyed.</summary>
+    /// <param name="app">Their new owner. Null leaves the owner as it is.</param>
+    Task SetOwnerAsync(IEnumerable<string> units, string? app, CancellationToken cancel);
+
+    /// <summary>Changes the record of a unit, if that exists. Returns the index of the write, or 0.</summary>
+    /// <param name="change">Gets the record anew if another writer has come between.</param>
+    Task<ulong> ChangeUnitAsync(string name, Func<UnitRecord, UnitRecord> change, CancellationToken cancel);
+
+    /// <summary>Changes the record of an application. Returns the index of the write, or 0.</summary>
     /// <param name="change">Gets the record anew if another writer has come between. Null stands for no record.</param>
     Task<ulong> ChangeAppAsync(string app, Func<AppRecord?, AppRecord?> change, CancellationToken cancel);
+
+    /// <summary>Returns false if the preview is no longer the present one. Null stands for none.</summary>
+    Task<bool> ChangePreviewAsync(Preview? present, Preview? wanted, CancellationToken cancel);
+
+    /// <summary>Changes the record of an application together with its preview. Returns false if either is not as expected.</summary>
+    /// <param name="change">Returns null for a record that it does not expect.</param>
+    Task<bool> TryChangeAppAsync(
+        string app, Func<AppRecord?, AppRecord?> change, Preview? present, Preview? wanted, CancellationToken cancel);
+
+    /// <summary>Takes the next step of the migration, if there is one (docs/internals/data-model.md).</summary>
+    Task MigrateAsync(RegistrySnapshot snapshot, CancellationToken cancel);
 
     /// <summary>Records for a day which machines a failing unit has left.</summary>
     Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel);
@@ -66,9 +85,6 @@ public interface IApplicationRegistry
 
     /// <inheritdoc cref="ChangeBackupAsync"/>
     Task<ulong> RemoveBackupAsync(BackupRecord present, CancellationToken cancel);
-
-    /// <summary>Returns false if the record is no longer the present one. Null stands for no record.</summary>
-    Task<bool> ChangePreviewAsync(Preview? present, Preview? wanted, CancellationToken cancel);
 
     /// <summary>Writes <see cref="RegistryKeys.DataMark"/>, and returns the index.</summary>
     Task<ulong> MarkDataAsync(string machineId, string time, CancellationToken cancel);

@@ -58,9 +58,6 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Gives the job a new <see cref="Job.StopId"/>. The caller then writes its desired state.</summary>
     Task MarkStoppedAsync(string name, CancellationToken cancel);
 
-    /// <summary>Sets <see cref="Job.IsSetByUser"/>, until the unit is destroyed.</summary>
-    Task MarkSetByUserAsync(string name, CancellationToken cancel);
-
     /// <summary>Changes the desired state of a job, if it still has the present one.</summary>
     Task SwapTargetStateAsync(string name, TargetState present, TargetState wanted, CancellationToken cancel);
 
@@ -82,15 +79,6 @@ public interface IRegistry : IApplicationRegistry
 
     Task ForgetDeploymentsAsync(IEnumerable<int> numbers, CancellationToken cancel);
 
-    /// <summary>Gives the units to an application, until they are destroyed.</summary>
-    Task SetAppAsync(IEnumerable<string> units, string app, CancellationToken cancel);
-
-    /// <summary>Sets <see cref="Job.IsDeployed"/>, until the units are destroyed.</summary>
-    Task MarkDeployedAsync(IEnumerable<string> units, CancellationToken cancel);
-
-    /// <summary>Gives a new instance the application and the mark of its template, so that it keeps them without the template.</summary>
-    Task InheritAsync(string name, RegistrySnapshot snapshot, CancellationToken cancel);
-
     /// <summary>Returns the index of the write, or 0 if the deployment has another progress by now.</summary>
     Task<ulong> AdvanceDeploymentAsync(Deployment deployment, DeployProgress wanted, CancellationToken cancel);
 
@@ -110,9 +98,6 @@ public interface IRegistry : IApplicationRegistry
     /// <summary>Returns the index of the write.</summary>
     Task<ulong> SetPreparationsAsync(ImmutableArray<Preparation> preparations, CancellationToken cancel);
 
-    /// <summary>Keeps a job sticky while it has this file. Null ends that.</summary>
-    Task KeepStickyAsync(string name, string? hash, CancellationToken cancel);
-
     /// <summary>Begins a drain anew, or ends it with null.</summary>
     Task SetDrainAsync(string machineId, Drain? drain, CancellationToken cancel);
 
@@ -121,9 +106,6 @@ public interface IRegistry : IApplicationRegistry
     Task<ulong> SetTicketAsync(string id, Ticket ticket, TimeSpan ttl, bool isRenewal, CancellationToken cancel);
 
     Task RemoveTicketAsync(string id, CancellationToken cancel);
-
-    /// <summary>Returns the index of the write.</summary>
-    Task<ulong> RelocateAsync(string name, Relocation relocation, CancellationToken cancel);
 
     /// <summary>Returns the index of the write, or 0 if a user has changed or ended the drain.</summary>
     Task<ulong> ChangeDrainAsync(string machineId, Drain? present, Drain? wanted, CancellationToken cancel);

@@ -15,6 +15,7 @@ namespace Coreutil.Fleet.Registry;
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(DeployPlan))]
 [JsonSerializable(typeof(AppRecord))]
+[JsonSerializable(typeof(UnitRecord))]
 [JsonSerializable(typeof(Preview))]
 [JsonSerializable(typeof(DeployProgress))]
 [JsonSerializable(typeof(Operation))]
@@ -92,7 +93,12 @@ public sealed partial class OperationJson : JsonSerializerContext
     {
         var record = TryRead(text, Default.DataRecord);
         bool isWhole = record is { Uses.IsDefaultOrEmpty: false } && !record.Uses.Contains(null!) && Enum.IsDefined(record.Kind);
-        return isWhole && UnitText.HashOf(record!.Place.Key) == id ? record : null;
+        if (!isWhole || UnitText.HashOf(record!.Place.Key) != id)
+        {
+            return null;
+        }
+
+        return record.Id is null ? record with { Owner = Data.DataRecord.FindOwner(record.Uses) } : record;
     }
 
     /// <summary>A damaged record counts as none. The next backup lists the snapshots again.</summary>
@@ -112,12 +118,16 @@ public sealed partial class OperationJson : JsonSerializerContext
         IEnumerable<object?>[] lists =
         [
             app.Files.Values, app.GoodFiles.Values, app.Shares, app.Unproven, app.Switched, app.PassedFiles, app.TriedSecrets, app.Renames,
-            app.PrunedRuns,
+            app.PrunedRuns, app.Previews,
         ];
         return lists.Any(list => list.Contains(null)) ? null : app;
     }
 
     public static string? WriteApp(AppRecord? app) => app is null ? null : JsonSerializer.Serialize(app, Default.AppRecord);
+
+    /// <param name="read">Returns the value of a key in the unit's directory, or null.</param>
+    public static UnitRecord ReadUnit(string name, ulong createdIndex, Func<string, string?> read) =>
+        FormerRecords.AddTo(TryRead(read("x-unit"), Default.UnitRecord) ?? new(Jobs.UnitRecord.IdOf(name, createdIndex)), read);
 
     public static Preview? ReadPreview(string? text) => TryRead(text, Default.Preview);
 

@@ -70,11 +70,17 @@ public sealed class RegistryKeys(string prefix)
     /// <summary>Exists from just before the machine is taken down until the cluster has recovered.</summary>
     public string Baseline(string machineId) => $"{Baselines}/{machineId}";
 
-    public string AppRecord(string app) => $"{Root}/x-apps/{(app.Length == 0 ? WithoutApp : app)}";
+    /// <summary>Has <see cref="FormerRecords.Migrated"/>, or <see cref="FormerRecords.Kept"/> for a downgrade.</summary>
+    public string RecordFormat => $"{Root}/x-registry/records";
+
+    /// <summary>A directory with the records from before the migration, as dumps.</summary>
+    public string SavedRecords => $"{Root}/x-registry/saved-records";
+
+    public string Apps => $"{Root}/x-apps";
+
+    public string AppRecord(string app) => $"{Apps}/{(app.Length == 0 ? WithoutApp : app)}";
 
     public string Previews => $"{Root}/x-previews";
-
-    public string Preview(string id) => $"{Previews}/{id}/object";
 
     /// <summary>Exists while the machine has data to delete at the preview's end. The value is empty, or tells why it cannot.</summary>
     public string PreviewHolder(string id, string machineId) => $"{Previews}/{id}/holders/{machineId}";
@@ -223,24 +229,12 @@ public sealed class RegistryKeys(string prefix)
 
     public string Target(string name) => $"{Root}/job/{name}/target";
 
-    /// <summary>Has the hash of the file for which <see cref="Jobs.Job.StaysSticky"/> holds.</summary>
-    public string Sticky(string name) => $"{Root}/job/{name}/x-sticky";
-
-    public string Relocation(string name) => $"{Root}/job/{name}/x-relocation";
-
-    /// <summary>The application of a unit. It is not in the unit's file, so an adoption restarts nothing.</summary>
-    public string App(string name) => $"{Root}/job/{name}/x-app";
-
-    /// <summary>Sets <see cref="Jobs.Job.IsDeployed"/> for a unit without an application.</summary>
-    public string Deployed(string name) => $"{Root}/job/{name}/x-deployed";
+    public string UnitRecord(string name) => $"{Root}/job/{name}/x-unit";
 
     public string Heartbeat(string name) => $"{Root}/job/{name}/job-state";
 
     /// <summary>Exists from a user's stop of the unit until its start or unload.</summary>
     public string Stopped(string name) => $"{Root}/job/{name}/x-stopped";
-
-    /// <inheritdoc cref="Jobs.Job.IsSetByUser"/>
-    public string Manual(string name) => $"{Root}/job/{name}/x-manual";
 
     /// <summary>The runs of a job or a timer. The key is destroyed together with the unit.</summary>
     public string Runs(string name) => $"{Root}/job/{name}/x-runs";

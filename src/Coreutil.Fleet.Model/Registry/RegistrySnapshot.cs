@@ -113,6 +113,20 @@ public sealed record RegistrySnapshot
     /// <summary>The previews by their IDs.</summary>
     public ImmutableSortedDictionary<string, Preview> Previews { get; init; } = Sorted<Preview>();
 
+    /// <inheritdoc cref="RegistryKeys.RecordFormat"/>
+    public string? RecordFormat { get; init; }
+
+    /// <summary>No machine needs the records of 0.7.0 any more, so none is written.</summary>
+    public bool IsMigrated => RecordFormat == FormerRecords.Migrated;
+
+    /// <summary>The units that have such records.</summary>
+    public ImmutableHashSet<string> FormerUnits { get; init; } = [];
+
+    /// <summary>The previews that have such a record, by their IDs.</summary>
+    public ImmutableSortedDictionary<string, Preview> FormerPreviews { get; init; } = Sorted<Preview>();
+
+    public string? EngineVersion { get; init; }
+
     public ImmutableSortedDictionary<string, Ticket> Tickets { get; init; } = Sorted<Ticket>();
 
     /// <summary>The published states, sorted by unit and machine.</summary>

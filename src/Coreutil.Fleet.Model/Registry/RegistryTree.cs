@@ -1,5 +1,6 @@
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -14,6 +15,20 @@ public static class RegistryTree
         var view = new RegistryView();
         view.Replace(Flatten(await keys.FindAsync(layout.Tree, options, cancel), layout.Root));
         return view.Snapshot();
+    }
+
+    /// <summary>Reads the newest state of the previews by their IDs, in the order in which the migration moves them.</summary>
+    public static async Task<IReadOnlyDictionary<string, Preview>> ReadPreviewsAsync(
+        IKeysApi keys, RegistryKeys layout, CancellationToken cancel)
+    {
+        KeyNode[] nodes = [.. await keys.ListFilesAsync(layout.Previews, cancel), .. await keys.ListFilesAsync(layout.Apps, cancel)];
+        var view = new RegistryView();
+        foreach (var node in nodes)
+        {
+            view.Set(RelativeName(node.Key, layout.Root)!, new(node.Value ?? "", node.CreatedIndex));
+        }
+
+        return view.Snapshot().Previews;
     }
 
     public static Dictionary<string, MirroredKey> Flatten(KeyNode? root, string rootKey)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Registry.Watching;
@@ -165,7 +166,9 @@ internal sealed class RegistryView
         var operations = _snapshot.Operations.ToBuilder();
         var tickets = _snapshot.Tickets.ToBuilder();
         var apps = _snapshot.Apps.ToBuilder();
-        var previews = _snapshot.Previews.ToBuilder();
+        var formerPreviews = _snapshot.FormerPreviews.ToBuilder();
+        var formerUnits = _snapshot.FormerUnits;
+        bool hasNewPreviews = _dirty.Any(branch => branch.Category is "x-apps" or "x-previews");
         var assignments = _snapshot.Assignments.ToBuilder();
         var secrets = _snapshot.Secrets.ToBuilder();
         var certificates = _snapshot.Certificates.ToBuilder();
@@ -200,6 +203,8 @@ internal sealed class RegistryView
                     var (job, fault) = ReadJob(branch.Name, leaves);
                     Put(jobs, branch.Name, job);
                     Put(broken, branch.Name, fault);
+                    bool hasFormerKeys = job is not null && FormerRecords.UnitParts.Any(leaves.ContainsKey);
+                    formerUnits = hasFormerKeys ? formerUnits.Add(branch.Name) : formerUnits.Remove(branch.Name);
                     break;
                 case "states":
                     var published = ReadStates(branch.Name, leaves, registered);
@@ -242,7 +247,7 @@ internal sealed class RegistryView
                     Put(apps, app, OperationJson.ReadApp(app, leaves.GetValueOrDefault("").Value));
                     break;
                 case "x-previews":
-                    Put(previews, branch.Name, ReadPreview(leaves));
+                    Put(formerPreviews, branch.Name, OperationJson.ReadPreview(leaves.GetValueOrDefault(FormerRecords.PreviewPart).Value));
                     break;
                 case "x-secrets":
                     Put(secrets, branch.Name, leaves.Count > 0 ? ReadSecret(branch.Name, leaves) : null);
@@ -305,7 +310,11 @@ internal sealed class RegistryView
             Operations = operations.ToImmutable(),
             Tickets = tickets.ToImmutable(),
             Apps = apps.ToImmutable(),
-            Previews = previews.ToImmutable(),
+            Previews = hasNewPreviews ? ReadPreviews(apps.Values, formerPreviews.Values) : _snapshot.Previews,
+            FormerPreviews = formerPreviews.ToImmutable(),
+            FormerUnits = formerUnits,
+            RecordFormat = ValueOf("records"),
+            EngineVersion = _branches.GetValueOrDefault(new("engine", "version"))?.GetValueOrDefault("").Value,
             Secrets = secrets.ToImmutable(),
             Certificates = certificates.ToImmutable(),
             SupplyNotes = notes.ToImmutable(),
@@ -338,25 +347,36 @@ internal sealed class RegistryView
         return read with { PrunedRuns = runs.ToImmutableDictionary(leaf => leaf.Key[Runs.Length..], leaf => leaf.Value.Value) };
     }
 
-    private static Preview? ReadPreview(Dictionary<string, MirroredKey> leaves)
-    {
-        var holders = leaves.Where(leaf => leaf.Key != "object").ToDictionary(leaf => Path.GetFileName(leaf.Key), leaf => leaf.Value.Value);
-        return OperationJson.ReadPreview(leaves.GetValueOrDefault("object").Value) is { } read ? read with { Holders = holders } : null;
-    }
-
     private static Ticket? ReadTicket(MirroredKey key)
     {
         var ticket = OperationJson.TryRead(key.Value, OperationJson.Default.Ticket);
         return ticket is { Place: 0 } ? ticket with { Place = key.CreatedIndex } : ticket;
     }
 
-    private string? OwnerOf(string unit) => _branches.GetValueOrDefault(new("job", unit))?.GetValueOrDefault("x-app").Value;
+    private ImmutableSortedDictionary<string, Preview> ReadPreviews(IEnumerable<AppRecord> apps, IEnumerable<Preview> former)
+    {
+        var previews = former.UnionBy(apps.SelectMany(app => app.Previews), preview => preview.Id);
+        return RegistrySnapshot.Sorted<Preview>().AddRange(previews.ToDictionary(preview => preview.Id, WithHolders));
 
-    private bool IsDeployed(string unit) =>
-        OwnerOf(unit) is not null || _branches.GetValueOrDefault(new("job", unit))?.ContainsKey("x-deployed") == true;
+        Preview WithHolders(Preview preview)
+        {
+            var leaves = _branches.GetValueOrDefault(new("x-previews", preview.Id)) ?? [];
+            var holders = leaves.Where(leaf => leaf.Key != FormerRecords.PreviewPart);
+            return preview with { Holders = holders.ToDictionary(leaf => Path.GetFileName(leaf.Key), leaf => leaf.Value.Value) };
+        }
+    }
 
-    private bool IsDeployed(string unit, XFleetRequirements own) =>
-        IsDeployed(unit) || IsDeployed(Instance.ServiceOf(own.StandsFor ?? unit));
+    /// <summary>Returns null for a unit that has only the keys of fleet 1.0, or does not exist.</summary>
+    private UnitRecord? RecordOf(string unit)
+    {
+        if (_branches.GetValueOrDefault(new("job", unit)) is not { } leaves || !leaves.TryGetValue("object", out var stored))
+        {
+            return null;
+        }
+
+        bool hasRecord = leaves.ContainsKey("x-unit") || FormerRecords.UnitParts.Any(leaves.ContainsKey);
+        return hasRecord ? OperationJson.ReadUnit(unit, stored.CreatedIndex, part => leaves.GetValueOrDefault(part).Value) : null;
+    }
 
     /// <summary>An instance belongs to the application of its template, and is deployed with it, whatever has created it.</summary>
     private void MarkInstancesOfNewOwners()
@@ -369,7 +389,8 @@ internal sealed class RegistryView
             _dirty.UnionWith(instances.Select(job => new Branch("job", job.Name)));
         }
 
-        bool HasChanged(string name, Job? known) => OwnerOf(name) != known?.App || IsDeployed(name) != (known?.IsDeployed == true);
+        bool HasChanged(string name, Job? known) =>
+            (RecordOf(name) is { } unit ? (unit.App, unit.IsDeployed) : (null, false)) != (known?.App, known?.IsDeployed == true);
     }
 
     private bool IsMember(string machineId) =>
@@ -457,7 +478,7 @@ internal sealed class RegistryView
         }
 
         _changes?.Data.Add(place);
-        return catalog.With(place, record?.Uses ?? []);
+        return catalog.With(place, record);
     }
 
     private MachineState? ReadMachine(string id, Dictionary<string, MirroredKey> leaves)
@@ -520,35 +541,41 @@ internal sealed class RegistryView
         }
 
         // Reuse the parsed requirements, because the text rarely changes while the states change often.
+        var record = RecordOf(name);
         var requirements = _snapshot.Jobs.TryGetValue(name, out var before) && before.Unit.Hash == hash && !before.StaysSticky
-            && before.Relocation is null && (!before.IsDeployed || IsDeployed(name, before.Requirements))
+            && before.Relocation is null && (!before.IsDeployed || IsDeployed(before.Requirements))
             ? before.Requirements
             : UnitText.ReadRequirements(name, UnitText.Read(text));
-        bool isDeployed = IsDeployed(name, requirements);
+        bool isDeployed = IsDeployed(requirements);
         requirements = isDeployed ? requirements.AsDeployed() : requirements;
-        bool staysSticky = Value("x-sticky") == hash;
+        bool staysSticky = record?.StickyFile == hash;
         return (new()
         {
             Name = name,
+            Id = record?.Id,
             Unit = new(hash, text),
             Exceptions = exceptions,
             TargetState = target,
             TargetMachine = requirements.IsGlobal ? null : Value("target"),
             LaunchedOn = Value("job-state"),
-            App = Value("x-app") ?? OwnerOf(Instance.ServiceOf(requirements.StandsFor ?? name)),
+            App = record?.App ?? RecordOfService(requirements)?.App,
             IsDeployed = isDeployed,
             StopId = Value("x-stopped"),
             StopIndex = leaves.GetValueOrDefault("x-stopped").CreatedIndex,
-            IsSetByUser = leaves.ContainsKey("x-manual"),
+            IsSetByUser = record?.IsSetByUser == true,
             CreatedIndex = stored.CreatedIndex,
             Requirements = staysSticky ? requirements with { IsSticky = true } : requirements,
             StaysSticky = staysSticky,
-            Relocation = OperationJson.TryRead(Value("x-relocation"), OperationJson.Default.Relocation),
+            Relocation = record?.Relocation,
             Runs = OperationJson.ReadRuns(Value("x-runs")),
             Repairs = OperationJson.TryRead(Value("x-repairs"), OperationJson.Default.RepairRecord),
         }, null);
 
         string? Value(string part) => leaves.TryGetValue(part, out var key) ? key.Value : null;
+
+        UnitRecord? RecordOfService(XFleetRequirements own) => RecordOf(Instance.ServiceOf(own.StandsFor ?? name));
+
+        bool IsDeployed(XFleetRequirements own) => record?.IsDeployed == true || RecordOfService(own)?.IsDeployed == true;
     }
 
     private static ImmutableSortedDictionary<string, PublishedState> ReadStates(

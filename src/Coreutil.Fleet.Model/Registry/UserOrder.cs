@@ -23,7 +23,7 @@ public sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsStop
         // Only a deployed service needs the mark, so the commands of fleet 1.0 make no further write.
         if (job is { IsSetByUser: false, IsDeployed: true } && job.TargetState != Target && UnitName.Suffix(name) == "service")
         {
-            await registry.MarkSetByUserAsync(name, cancel);
+            await registry.ChangeUnitAsync(name, unit => unit with { IsSetByUser = true }, cancel);
         }
 
         foreach (string need in Target == TargetState.Launched && !wasLaunched ? FindStoppedNeeds(name, before) : [])
@@ -33,7 +33,7 @@ public sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsStop
 
         if (job is null && Unit is not null)
         {
-            await registry.InheritAsync(name, before, cancel);
+            await InheritAsync(name, registry, before, cancel);
         }
 
         await (Unit is null ? registry.SetTargetStateAsync(name, Target, cancel) : registry.CreateJobAsync(name, Unit, Target, cancel));
@@ -42,6 +42,12 @@ public sealed record UserOrder(StoredUnit? Unit, TargetState Target, bool IsStop
             await registry.ClearStoppedAsync(name, cancel);
         }
     }
+
+    /// <summary>Gives a new instance the owner of its template, so that it keeps that without the template.</summary>
+    public static Task InheritAsync(string name, IRegistry registry, RegistrySnapshot snapshot, CancellationToken cancel) =>
+        snapshot.Jobs.GetValueOrDefault(Instance.ServiceOf(name)) is { IsDeployed: true } template
+            ? registry.SetOwnerAsync([name], template.App, cancel)
+            : Task.CompletedTask;
 
     private IEnumerable<string> FindStoppedNeeds(string name, RegistrySnapshot snapshot)
     {

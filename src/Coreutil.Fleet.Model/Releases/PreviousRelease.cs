@@ -38,6 +38,9 @@ public static class PreviousRelease
     /// <summary>True if a fleetd of this version would give a preview's data to the next unit, instead of setting it aside.</summary>
     public static bool KeepsNoDataAside(string version) => Has(version);
 
+    /// <summary>True if a fleetd of this version would see no owner of a unit and no preview after the migration.</summary>
+    public static bool ReadsFormerRecords(string version) => Has(version);
+
     /// <summary>Returns the version of a fleetd whose <c>x-availability</c> names none. Empty: it is older than the previous one.</summary>
     public static string VersionOfFleetd(bool? isolatesPreviews) => isolatesPreviews == true ? Version : "";
 

@@ -1,12 +1,16 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Scheduling;
 
 /// <summary>Brings a copy of the records of data up to the placements. A unit that stays where it is changes nothing.</summary>
 public sealed class DataRecording(ClusterState first, DateTimeOffset now)
 {
+    private const int IdLength = 12;
+
     private readonly DataCatalog _before = first.Data;
     private readonly WriterRule _writerRule = WriterRule.Of(first);
     private readonly HashSet<DataPlace> _touched = [];
@@ -23,10 +27,22 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
 
     public ImmutableArray<DataUse> UsesOf(DataPlace place) => State.Data.Find(place)?.Uses ?? [];
 
+    /// <summary>Without uses the place has no record.</summary>
     public void Set(DataPlace place, IEnumerable<DataUse> uses)
     {
-        _touched.Add(place);
-        State = State with { Data = State.Data.With(place, [.. uses.Select(OnItsDisk)]) };
+        ImmutableArray<DataUse> all = [.. uses.Select(OnItsDisk)];
+        var record = State.Data.Find(place) ?? new(place.Kind, place.Name, all) { Id = NewId(place), Owner = DataRecord.FindOwner(all) };
+        Set(place, all.IsEmpty ? null : record with { Uses = all });
+    }
+
+    /// <summary>Gives each record of 0.7.0 its ID, and names the preview that has created its data.</summary>
+    public void Identify(IEnumerable<Preview> previews)
+    {
+        foreach (var record in State.Data.Records.Where(record => record.Id is null))
+        {
+            var creator = previews.FirstOrDefault(preview => !preview.IsRemoved && FormerRecords.HasCreated(preview, record));
+            Set(record.Place, record with { Id = NewId(record.Place), Preview = creator?.Id });
+        }
     }
 
     /// <summary>Takes the copies from each machine that has another disk, and gives them back when the old disk returns.</summary>
@@ -75,8 +91,17 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
             {
                 RecordUse(job, job.TargetMachine!, place);
                 RecordWriter(job, job.TargetMachine!, place);
+                RecordOwner(job, place);
             }
         }
+    }
+
+    private string NewId(DataPlace place) => UnitText.HashOf($"{place.Key} {now.UtcTicks}")[..IdLength];
+
+    private void Set(DataPlace place, DataRecord? record)
+    {
+        _touched.Add(place);
+        State = State with { Data = State.Data.With(place, record) };
     }
 
     private DataUse OnItsDisk(DataUse use)
@@ -178,6 +203,31 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         bool IsGuestOrSibling(DataUse other) => other.Role == DataRole.Guest || DataView.AreSiblings(other.Unit, job.Name);
 
         bool IsLeft(DataUse other) => !view.IsKept && !other.IsPlaced && other.Machine != machineId && view.Uses.Contains(other);
+    }
+
+    /// <summary>
+    /// The first user owns the data. A permanent unit takes it over once the owner's units have left, unless it only serves them. A preview
+    /// never does, and loses its own data to any other user, because its end deletes that.
+    /// </summary>
+    private void RecordOwner(Job job, DataPlace place)
+    {
+        if (State.Data.Find(place) is not { Id: not null } record || record.Uses.LastOrDefault(IsOwn) is not { } own)
+        {
+            return;
+        }
+
+        if (State.FindPreviewOf(job) is { } preview)
+        {
+            bool isCreator = _before.Find(place) is null && record.Uses.All(use => use.App == preview.App);
+            Set(place, record with { Preview = isCreator || record.Preview == preview.Id ? preview.Id : null });
+            return;
+        }
+
+        bool hasOwnerLeft = !record.Uses.Any(use => use.IsPlaced && use.App == record.Owner);
+        bool takesOver = record.Preview is not null || (hasOwnerLeft && record.Uses.All(use => use.Role <= own.Role));
+        Set(place, takesOver ? record with { Owner = own.App, Preview = null } : record);
+
+        bool IsOwn(DataUse use) => use.Unit == job.Name && use.IsPlaced;
     }
 
     /// <summary>Notes whether a service writes, and beside whom. New rivals are barred, so these are from before that rule.</summary>

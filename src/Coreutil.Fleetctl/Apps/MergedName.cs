@@ -1,5 +1,6 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Remarks;
@@ -28,6 +29,37 @@ public sealed class MergedName
         let users = same.ToLookup(one => one.Typed, one => (one.Unit, one.Use))
         where users.Count > 1
         select new MergedName(same.Key, users);
+
+    /// <summary>
+    /// Refuses a service that names a volume with its prefix, and would thereby join the data of a unit whose file is not given. The stored
+    /// file does not say how its author has spelt the name.
+    /// </summary>
+    /// <exception cref="FleetApiException">They would newly share the volume.</exception>
+    public static async Task CheckOthersAsync(
+        IFleetApi api, string app, List<LocalUnit> typed, List<LocalUnit> renamed, CancellationToken cancel)
+    {
+        (string Unit, string Volume)[] prefixed =
+        [
+            .. from unit in typed.Zip(renamed)
+               where !XFleetRequirements.Read(unit.Second.Name, unit.Second.File).IsOneTime
+               from use in UsesOf(unit.First.Name, unit.First.File)
+               where use.Setting == "Volume" && use.Name.StartsWith($"{app}-", StringComparison.Ordinal)
+               select (unit.Second.Name, use.Name),
+        ];
+        var stored = prefixed is [] ? [] : await api.ListUnitsAsync(cancel);
+        var users = stored.Where(unit => unit.Name.StartsWith($"{app}-", StringComparison.Ordinal))
+            .SelectMany(unit => UsesOf(unit.Name, unit.File), (unit, use) => (Unit: unit.Name, use.Name))
+            .ToLookup(use => use.Name, use => Instance.ServiceOf(use.Unit));
+        foreach (var (unit, volume) in prefixed)
+        {
+            bool isCompared = renamed.Any(given => users[volume].Contains(Instance.ServiceOf(given.Name)));
+            if (!isCompared && users[volume].FirstOrDefault() is { } other)
+            {
+                throw new FleetApiException($"Volume={volume} of {unit} is a volume of {other}, whose file may call it otherwise: "
+                    + "rename it, or deploy both files together");
+            }
+        }
+    }
 
     /// <summary>Prints a note if the cluster has both names as one already.</summary>
     /// <exception cref="FleetApiException">They would newly become one.</exception>

@@ -71,6 +71,8 @@ internal static class DeployCommand
                 {
                     await merged.CheckAsync(api, session.Context, cancel);
                 }
+
+                await (request.IsWhole ? Task.CompletedTask : MergedName.CheckOthersAsync(api, app, typed, units, cancel));
             }
 
             var context = output.ForMessages(parsed, session.Context);

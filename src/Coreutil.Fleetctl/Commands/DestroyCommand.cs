@@ -145,10 +145,18 @@ internal static class DestroyCommand
         var settings = (await api.ListUnitsAsync(cancel)).Where(unit => app.Contains(unit.Name))
             .ToDictionary(unit => unit.Name, unit => XFleetRequirements.Read(unit.Name, unit.File).Application);
         string[] staying = words.Length == 0 ? await FindStayingAsync(api, app.Name, [.. settings.Values], cancel) : [];
-        var turns = app.Select(words).GroupBy(name => AppRemoval.TurnOf(name, settings.GetValueOrDefault(name, ApplicationSettings.None)));
-        foreach (var units in turns.OrderBy(turn => turn.Key))
+        if (words.Length == 0 && app.Id is { } id)
         {
-            await DeleteAsync(api, context, units, AtOnce, cancel);
+            await EndAsync(api, context, app, id, cancel);
+        }
+        else
+        {
+            var turns = app.Select(words)
+                .GroupBy(name => AppRemoval.TurnOf(name, settings.GetValueOrDefault(name, ApplicationSettings.None)));
+            foreach (var units in turns.OrderBy(turn => turn.Key))
+            {
+                await DeleteAsync(api, context, units, AtOnce, cancel);
+            }
         }
 
         await TellStayingAsync(context, staying);
@@ -159,22 +167,28 @@ internal static class DestroyCommand
     {
         var kills = new KillReport(api, context);
         await kills.UpdateAsync(cancel);
-        var first = await new WaitingLine(api, context).SendAsync(() => EndAsync(cancel), cancel);
+        await EndAsync(api, context, app, id, cancel);
+        await kills.UpdateAsync(cancel);
+        context.Error.WriteLine($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
+        await TellStayingAsync(context, await FindStayingAsync(api, app.Name, units: [], cancel));
+        return ExitCode.Success;
+    }
+
+    private static async Task EndAsync(IFleetApi api, AppletContext context, AppUnits app, string id, CancellationToken cancel)
+    {
+        var first = await new WaitingLine(api, context).SendAsync(() => AskAsync(cancel), cancel);
         if (first.IsRemoved && (await api.Operations.ListAppsAsync(cancel)).Any(other => other.Name == app.Name))
         {
             throw new FleetApiException($"{app.Name} was deployed again meanwhile, and stays: see 'fleetctl apps'");
         }
 
+        string waiting = app.Preview is null ? "the engine has yet to remove the units" : "the preview is being removed";
         var end = await new OperationWatch(context, "The removal continues in the cluster.")
-            .UntilAsync(EndAsync, one => one.IsRemoved ? null : "the preview is being removed", _timeout, cancel);
+            .UntilAsync(AskAsync, one => one.IsRemoved ? null : waiting, _timeout, cancel);
         context.Out.Write(string.Concat(app.Select([]).Select(unit => $"Destroyed {unit}\n")));
         context.Error.Note(end.Warnings);
-        await kills.UpdateAsync(cancel);
-        context.Error.WriteLine($"The preview {app.Name} has ended. Secrets stay, and so does data that was not its own.");
-        await TellStayingAsync(context, await FindStayingAsync(api, app.Name, units: [], cancel));
-        return ExitCode.Success;
 
-        Task<PreviewEnd> EndAsync(CancellationToken limit) => api.Operations.EndPreviewAsync(id, limit);
+        Task<PreviewEnd> AskAsync(CancellationToken limit) => api.Operations.EndAppAsync(id, app.Preview is not null, limit);
     }
 
     private static Task TellStayingAsync(AppletContext context, string[] staying) =>

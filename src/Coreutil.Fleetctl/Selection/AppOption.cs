@@ -51,7 +51,7 @@ public sealed class AppOption(string description = "Only the units of this appli
         var apps = await api.Operations.ListAppsAsync(cancel);
         if (Array.Find(apps, app => app.Name == name) is { } found)
         {
-            return new(name, found.Units) { Preview = found.Preview };
+            return new(name, found.Units) { Preview = found.Preview, Id = found.Id };
         }
 
         throw new FleetApiException($"there is no application '{name}'")

@@ -16,6 +16,9 @@ public sealed class AppUnits(string app, ImmutableArray<string> units)
 
     public Preview? Preview { get; init; }
 
+    /// <inheritdoc cref="AppEntry.Id"/>
+    public string? Id { get; init; }
+
     public bool Contains(string unit) => _units.Contains(unit);
 
     /// <summary>Returns the units that the words mean, or all units if there is no word.</summary>

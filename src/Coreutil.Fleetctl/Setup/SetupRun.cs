@@ -46,7 +46,8 @@ internal sealed class SetupRun(SetupPlan plan, AppletContext context, Cancellati
             if (plan.FindUpload(host) is { } archive)
             {
                 string over = host.Version is null ? "" : $" over {host.Version}";
-                yield return new(host, $"install coreutil {plan.Release!.Version}{over}", () => InstallAsync(host, archive));
+                string first = plan.GoesBack(host) && !host.IsWorker ? "turn the records of applications back, and " : "";
+                yield return new(host, $"{first}install coreutil {plan.Release!.Version}{over}", () => InstallAsync(host, archive));
             }
 
             if (needsBridge && host == present[0])

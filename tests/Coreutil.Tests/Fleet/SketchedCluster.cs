@@ -148,7 +148,8 @@ internal sealed partial class SketchedCluster
     {
         var place = DataPlace.Parse(data);
         var earlier = Registry.Data.Find(place)?.Uses ?? [];
-        Registry = Registry with { Data = Registry.Data.With(place, earlier.Add(use)) };
+        var record = new DataRecord(place.Kind, place.Name, earlier.Add(use)) { Owner = DataRecord.FindOwner(earlier.Add(use)) };
+        Registry = Registry with { Data = Registry.Data.With(place, record) };
     }
 
     /// <summary>Adds a deployment whose steps are its present batch.</summary>

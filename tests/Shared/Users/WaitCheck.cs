@@ -29,6 +29,12 @@ internal static partial class WaitCheck
             return null;
         }
 
+        // Or it is the end of a preview that has something which the command needs.
+        if (output.Has($"the removal of the preview {PreviewUser.App}."))
+        {
+            return null;
+        }
+
         bool areApart = AppOf(order) is { } own && AppOf(other) is { } others && own != others;
 
         // The applications meet only by a forgotten --app, by the shop's mistake of taking the blog's route, and in their memory.

@@ -1,4 +1,5 @@
 using Coreutil.Core.Tasks;
+using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Client;
 using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
@@ -49,13 +50,15 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
 
     public async Task WatchPreviewsAsync(CancellationToken cancel)
     {
-        await foreach (var change in new KeyWatcher(keys, time).WatchAsync(paths.Previews, cancel))
+        await foreach (var change in new KeyWatcher(keys, time).WatchAsync(paths.Apps, cancel))
         {
-            if (change is KeyChange.Happened)
+            if (change is KeyChange.Happened happened && happened.Events.Any(one => HasPreview(one.Node)))
             {
                 _previewChanged.TrySetResult();
             }
         }
+
+        static bool HasPreview(KeyNode node) => OperationJson.ReadApp(Path.GetFileName(node.Key), node.Value) is { Previews: not [] };
     }
 
     public LoopProgress Progress { get; } = new();

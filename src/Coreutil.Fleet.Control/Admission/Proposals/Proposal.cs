@@ -39,6 +39,13 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
     internal ImmutableSortedDictionary<string, Job> UnitsAfter =>
         Before.Jobs.RemoveRange(Removed).SetItems(Changed.Select(job => KeyValuePair.Create(job.Name, job)));
 
+    /// <summary>The commands of fleet 1.0 treat a unit with only its settings as they always did.</summary>
+    internal bool ChecksDataOf(Job job)
+    {
+        bool hasNewerSettings = job.Requirements.IsSticky || job.Application.Used is not null;
+        return IsDeployment || (hasNewerSettings && job.TargetState != TargetState.Inactive);
+    }
+
     /// <summary>Returns the preview that has the unit after the command, or null.</summary>
     internal Preview? FindPreviewOf(Job job) => App is not null && job.App == App ? Preview : Before.FindPreviewOf(job);
 

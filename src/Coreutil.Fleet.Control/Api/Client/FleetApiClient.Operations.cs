@@ -40,8 +40,8 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 
     public Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) => CallAsync<AppEntry[]>(HttpMethod.Get, "x-apps", null, cancel);
 
-    public Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel) =>
-        CallAsync<PreviewEnd>(HttpMethod.Delete, $"x-previews/{Uri.EscapeDataString(id)}", null, cancel);
+    public Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel) =>
+        CallAsync<PreviewEnd>(HttpMethod.Delete, $"{(isPreview ? "x-previews" : "x-apps")}/{Uri.EscapeDataString(id)}", null, cancel);
 
     public async Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel) =>
         await TryCallAsync<Shortfall[]>(HttpMethod.Get, "x-shortfalls", null, cancel) ?? [];

@@ -155,13 +155,8 @@ public sealed class RegistryApi : IFleetApi, IGuardedApi, IDisposable
         return true;
     }
 
-    /// <summary>It reads only the command's own cancellation, because the whole registry would be too costly for each unit.</summary>
-    public async Task<bool> DeleteUnitAsync(string name, CancellationToken cancel)
-    {
-        var found = await RegistryCall.RunAsync(_keys.FindAsync(_layout.Ticket(TicketNames.Cancellation(_requester.TicketId!)), cancel));
-        FleetApiException.ThrowIfRefused(OperationJson.TryRead(found?.Value, OperationJson.Default.Ticket)?.Title, ErrorCode.Cancelled);
-        return await RegistryCall.RunAsync(_registry.DestroyJobAsync(name, cancel));
-    }
+    public Task<bool> DeleteUnitAsync(string name, CancellationToken cancel) =>
+        RegistryCall.RunAsync(_registry.DestroyJobAsync(name, cancel));
 
     public async Task<(string Text, int ExitCode)?> ReadStatusAsync(string name, string machineId, CancellationToken cancel)
     {

@@ -34,7 +34,7 @@ internal static class TriggeredStates
 
             // A command that has lost its trigger earlier is launched when it becomes a service.
             bool endsAsCommand = job.App is not null && !hasTrigger && IsCommand(job) && !IsCommand(next);
-            bool isDue = hasFile ? hasChanged || endsAsCommand || unsettled.Contains(job.Name) : hasChanged && hasTrigger;
+            bool isDue = hasFile ? hasChanged || endsAsCommand || unsettled.Contains(job.Id) : hasChanged && hasTrigger;
             var usual = hasTrigger ? TargetState.Loaded : TargetState.Launched;
             var wanted = former is null ? usual : former[job.Name].FirstOrDefault() ?? job.TargetState;
             if (!isDue || job.TargetState == wanted)

@@ -39,9 +39,9 @@ internal sealed class DeployRequests(OperationContext context)
 
             async Task<Deployment> CarryOutAsync(CancellationToken limit)
             {
-                if (!request.IsDryRun && snapshot.FindPreview(request.App) is { IsActive: false } ending)
+                if (!request.IsDryRun && DestroyRequests.FindRemoval(request.App, snapshot) is { } removal)
                 {
-                    throw Busy(PreviewRecords.EndOf(ending));
+                    throw Busy(removal);
                 }
 
                 var judgement = await judge.JudgeAsync(planner, limit);
@@ -67,7 +67,7 @@ internal sealed class DeployRequests(OperationContext context)
             return new(planner.Intent, limit =>
             {
                 var deployment = planner.Plan(new(), context.Time.GetUtcNow(), context.Requester.Name);
-                return new DeploymentWriter(context).BeginAsync(deployment, planner, limit);
+                return new DeploymentWriter(context).BeginAsync(deployment, planner, preview: null, limit);
             });
         }
     }
@@ -80,10 +80,8 @@ internal sealed class DeployRequests(OperationContext context)
             await new Evictor(context).EvictAsync(judgement.Evicted, app, snapshot, cancel);
         }
 
-        var writer = new DeploymentWriter(context);
-        var deployment = await writer.RecordIntentAsync(judgement.Deployment, judgement.Planner, cancel);
-        await new PreviewRecords(context).RenewAsync(snapshot.FindPreview(app), judgement.Preview, cancel);
-        return await writer.BeginAsync(deployment, judgement.Planner, cancel);
+        var (_, planner, deployment, preview) = judgement;
+        return await new DeploymentWriter(context).BeginAsync(deployment, planner, preview, cancel);
     }
 
     /// <summary>Secrets that have changed together go back together.</summary>

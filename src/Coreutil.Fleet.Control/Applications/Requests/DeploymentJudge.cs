@@ -13,7 +13,7 @@ namespace Coreutil.Fleet.Applications.Requests;
 
 /// <summary>All that a deployment does. A dry run returns it, and a real run writes it.</summary>
 /// <param name="Evicted">The previews that must stop first. The rest describes the cluster without them.</param>
-/// <param name="Preview">The record of the application afterwards. Null if that is permanent.</param>
+/// <param name="Preview">What the application is after a deployment of files. Null: it is permanent.</param>
 internal sealed record Judgement(Evicted[] Evicted, DeploymentPlanner Planner, Deployment Deployment, Preview? Preview);
 
 /// <summary>Makes every check of a deployment, and plans it. It writes nothing, so a refusal leaves the cluster as it is.</summary>
@@ -35,6 +35,11 @@ internal sealed class DeploymentJudge(OperationContext context, DeployRequest re
             : await context.SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, cancel);
         verdict = verdict.And(new() { Notes = new Evictor(context).DescribePlanned(evicted, snapshot) });
         var deployment = planner.Plan(verdict, now, context.Requester.Name);
+        if (request.Secret is not null)
+        {
+            return new(evicted, planner, deployment, Preview: null);
+        }
+
         var preview = PreviewRules.Plan(request, planner.Scope, planner.Snapshot, now);
         if (PreviewRules.Describe(snapshot.FindPreview(request.App), preview) is { } remark)
         {

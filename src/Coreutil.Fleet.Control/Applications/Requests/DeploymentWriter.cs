@@ -15,29 +15,15 @@ namespace Coreutil.Fleet.Applications.Requests;
 /// <summary>Stores a planned deployment, with all that must be in the registry before it.</summary>
 internal sealed class DeploymentWriter(OperationContext context)
 {
-    /// <summary>Stores what the command wants in the record of its application. Returns the deployment with that record's ID.</summary>
-    public async Task<Deployment> RecordIntentAsync(Deployment deployment, DeploymentPlanner planner, CancellationToken cancel)
-    {
-        var (plan, snapshot) = (deployment.Plan, planner.Snapshot);
-        string name = plan.App ?? "";
-        bool isNew = plan.App is not null && AppRecords.Find(name, snapshot) is null;
-        await RegistryCall.RunAsync(context.Registry.ChangeAppAsync(name, Change, cancel));
-        return deployment with { Plan = plan };
-
-        AppRecord Change(AppRecord? found)
-        {
-            var app = isNew ? AppIntents.Begin(name, snapshot) : found ?? AppRecord.Create(name);
-            plan = plan with { AppId = app.Id };
-            return AppIntents.Add(app, plan, snapshot) with { Shares = planner.Scope.Proposal.Shares };
-        }
-    }
-
     /// <summary>Makes the writes of a planned deployment. The caller holds the lock.</summary>
-    public async Task<Deployment> BeginAsync(Deployment deployment, DeploymentPlanner planner, CancellationToken cancel)
+    /// <param name="preview">What the application is after a deployment of files. Null: it is permanent.</param>
+    public async Task<Deployment> BeginAsync(Deployment deployment, DeploymentPlanner planner, Preview? preview, CancellationToken cancel)
     {
         var (plan, snapshot) = (deployment.Plan, planner.Snapshot);
-        bool hasOperations = OperationRules.HasOperations(snapshot);
         await context.Queue.OvertakeAsync(planner.Intent.Target ?? new(plan.App ?? ""), cancel);
+        plan = planner.Secrets is [] ? await ApplyAsync(plan, planner, preview, cancel) : plan;
+        deployment = deployment with { Plan = plan };
+        bool hasOperations = OperationRules.HasOperations(snapshot);
         if (plan.App is { } app && planner.Scope.Adopted.Any())
         {
             await AdoptAsync([.. planner.Scope.Adopted], app, cancel);
@@ -58,10 +44,37 @@ internal sealed class DeploymentWriter(OperationContext context)
         return deployment with { Operation = hasOperations ? DeploymentStatus.IdOf(deployment.Number) : null };
     }
 
+    /// <summary>
+    /// Stores what the command wants with one compare-and-swap. If another command has been applied since the snapshot, this one is judged
+    /// anew, and then learns whether that has overtaken it. Returns the plan with the ID and the revision of the record.
+    /// </summary>
+    private async Task<DeployPlan> ApplyAsync(DeployPlan plan, DeploymentPlanner planner, Preview? preview, CancellationToken cancel)
+    {
+        var snapshot = planner.Snapshot;
+        string name = plan.App ?? "";
+        int revision = snapshot.Apps.GetValueOrDefault(name)?.Revision ?? 0;
+        bool isNew = plan.App is not null && AppRecords.Find(name, snapshot) is null;
+        var present = snapshot.FindPreview(plan.App);
+        bool isApplied = await RegistryCall.RunAsync(context.Registry.TryChangeAppAsync(name, Change, present, preview, cancel));
+        return isApplied ? plan : throw Busy(new("another change of the application", Claims.Application(name)));
+
+        AppRecord? Change(AppRecord? found)
+        {
+            if ((found?.Revision ?? 0) != revision)
+            {
+                return null;
+            }
+
+            var app = isNew ? AppIntents.Begin(name, found, snapshot) : found ?? AppRecord.Create(name);
+            plan = plan with { AppId = app.Id, AppRevision = revision + 1 };
+            return AppIntents.Add(app, plan, snapshot) with { Shares = planner.Scope.Proposal.Shares, Revision = revision + 1 };
+        }
+    }
+
     /// <summary>Gives the units to the application, and their data. The engine would record that only after a quick destroy.</summary>
     private async Task AdoptAsync(string[] units, string app, CancellationToken cancel)
     {
-        await RegistryCall.RunAsync(() => context.Registry.SetAppAsync(units, app, cancel));
+        await RegistryCall.RunAsync(() => context.Registry.SetOwnerAsync(units, app, cancel));
         var state = ClusterState.Of(await context.ReadAsync(cancel));
         var recording = new DataRecording(state, context.Time.GetUtcNow());
         recording.Follow([.. state.Jobs.Values.Where(job => job.App == app).Select(job => job.Name)]);

@@ -9,7 +9,7 @@ internal sealed class AppDataRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
-        foreach (var job in outcome.Changed.Where(job => IsJudged(job, outcome.Proposal)))
+        foreach (var job in outcome.Changed.Where(job => outcome.Proposal.ChecksDataOf(job)))
         {
             foreach (var claim in DataClaim.Of(job))
             {
@@ -30,12 +30,8 @@ internal sealed class AppDataRule : IAdmissionRule
         }
     }
 
-    /// <summary>The commands of fleet 1.0 treat a unit with only its settings as they always did.</summary>
-    public static bool IsJudged(Job job, Proposal proposal)
-    {
-        bool hasNewerSettings = job.Requirements.IsSticky || job.Application.Used is not null;
-        return proposal.IsDeployment || (hasNewerSettings && job.TargetState != TargetState.Inactive);
-    }
+    /// <summary>True if <c>--app</c> would turn the name into that of the other unit, or of another instance of it.</summary>
+    public static bool IsTwin(string name, Job other) => other.App is { } app && other.Service == $"{app}-{Instance.ServiceOf(name)}";
 
     /// <summary>A unit of an application may go on sharing with a unit outside all applications, such as its backup.</summary>
     private static Weight? WeighMember(Job job, Job other, DataClaim claim, Outcome outcome)
@@ -56,7 +52,7 @@ internal sealed class AppDataRule : IAdmissionRule
     {
         // A unit that was destroyed or unloaded may return to what it has shared before.
         var weight = outcome.HasUsed(job, taken) ? Weight.Note : Weight.IfNew;
-        if (TwinRule.IsTwin(job.Name, other) && taken.Data?.IsLasting != false)
+        if (IsTwin(job.Name, other) && taken.Data?.IsLasting != false)
         {
             return weight;
         }
@@ -88,7 +84,7 @@ internal sealed class AppDataRule : IAdmissionRule
             return $"{cause}: if it only reads there, leave out StateDirectory=, or add :ro to the volume";
         }
 
-        string alternative = TwinRule.IsTwin(job.Name, other) ? "choose another one" : $"share it with MachineOf={other.Name}";
+        string alternative = IsTwin(job.Name, other) ? "choose another one" : $"share it with MachineOf={other.Name}";
         return $"{cause}: add --app {other.App}, or {alternative}";
     }
 

@@ -73,7 +73,7 @@ internal sealed class ImageVolumeRule : IAdmissionRule
         }
 
         bool isMeant = MayLose(next) || MayLose(present) || present.Application.IsJob;
-        var weight = isMeant || !AppDataRule.IsJudged(next, outcome.Proposal) ? Weight.Note : Weight.UnlessAbandoned;
+        var weight = isMeant || !outcome.Proposal.ChecksDataOf(next) ? Weight.Note : Weight.UnlessAbandoned;
         if (wanted is not { ImageVolumes: { AreLasting: true } volumes, Container: { } container } || IsCovered(container, volumes, volume))
         {
             return (", because its new file does not use it", weight, "stop the unit, and copy the files that you need");

@@ -62,7 +62,7 @@ internal sealed partial class LiveDataRule : IAdmissionRule
         var steps = snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps);
         bool wasRenamedFromOrigin = renames.Any(rename => (rename.From, rename.To) == (origin, service.Name))
             || steps.Any(step => (step.Renames?.Unit, step.Unit) == (origin, service.Name));
-        bool isOriginWithAppPrefix = TwinRule.IsTwin(origin, service);
+        bool isOriginWithAppPrefix = AppDataRule.IsTwin(origin, service);
         bool hasSameCommand = CommandOf(run).SequenceEqual(CommandOf(service));
         return origin == service.Name || wasRenamedFromOrigin || isOriginWithAppPrefix || hasSameCommand;
     }

@@ -42,7 +42,7 @@ internal sealed class LostProtectionRule : IAdmissionRule
         }
 
         bool keepsData = wanted.Requirements.StatedStickiness != Stickiness.None && wanted.Requirements.Data.Any(data => data.IsWritten);
-        return keepsData && AppDataRule.IsJudged(wanted, proposal);
+        return keepsData && proposal.ChecksDataOf(wanted);
     }
 
     private static string Describe(BackupSettings lost) =>

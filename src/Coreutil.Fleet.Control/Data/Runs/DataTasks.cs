@@ -73,8 +73,8 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
             Options = run.Request.Unit == task.Unit ? run.Request.Options : DataOptions.None,
             Bounds = BoundsOf(job, run),
             Owner = new(state.Lineage),
-            DataId = identity.Id,
-            FormerUnits = identity.FormerUnits,
+            DataId = identity?.Id,
+            FormerUnits = identity?.FormerUnits ?? [],
             IsStoreDamaged = state.Backups.GetValueOrDefault(task.Unit) is { Proof.IsDamaged: true },
         };
     }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Coreutil.Core.Tasks;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
@@ -32,6 +33,14 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
     private void Continue(Deployment deployment, OperationPass pass)
     {
         pass.IsBusy = true;
+        if (deployment.Progress is { Phase: OperationPhase.Running, IsCommitted: false } progress
+            && AppRecords.IsOvertaken(deployment.Plan, pass.Index.Snapshot))
+        {
+            var reason = OperationReason.Aborted with { Text = "a later command has changed its application" };
+            pass.Add(cancel => AdvanceAsync(deployment, progress.Fail(reason), pass.State, cancel));
+            return;
+        }
+
         var rollout = new Rollout(deployment, pass.State);
         if (ApplyTimes(rollout.Next(), deployment, pass) is { } action)
         {
@@ -150,7 +159,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
 
         if (next.IsOver && deployment.Plan.MarksUnits)
         {
-            await registry.MarkDeployedAsync(deployment.Plan.FindUnmarked(state.Jobs.Values), cancel);
+            await registry.SetOwnerAsync(deployment.Plan.FindUnmarked(state.Jobs.Values), app: null, cancel);
         }
 
         ulong index = await registry.AdvanceDeploymentAsync(deployment, next, cancel);
@@ -189,7 +198,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             if (step.WasSticky && phase != OperationPhase.Restored)
             {
                 bool hasLostSetting = phase == OperationPhase.Halted && !job.With(job.Unit).Requirements.IsSticky;
-                await registry.KeepStickyAsync(job.Name, hasLostSetting ? job.Unit.Hash : null, cancel);
+                await registry.ChangeUnitAsync(job.Name, unit => unit with { StickyFile = hasLostSetting ? job.Unit.Hash : null }, cancel);
             }
 
             if (job.Runs.Withdrawn is not null)
@@ -214,17 +223,10 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
     private async Task<ulong> ChangeVersionsAsync(
         RolloutAction.Change change, Deployment deployment, ClusterState state, CancellationToken cancel)
     {
-        if (deployment.Plan.App is { } app)
-        {
-            await registry.SetAppAsync(change.Units.Where(unit => unit.Present is null).Select(unit => unit.Unit), app, cancel);
-        }
-        else if (deployment.Plan.MarksUnits)
-        {
-            // This comes before the files, so that no machine takes their units for those of 'start'.
-            var written = change.Units.Where(unit => unit.Next is not null).Select(unit => unit.Unit);
-            await registry.MarkDeployedAsync(written.Where(unit => state.Jobs.GetValueOrDefault(unit)?.IsDeployed != true), cancel);
-        }
-
+        // The owner comes before the files, so that no machine takes their units for those of 'start'.
+        var written = change.Units.Where(unit => unit.Next is not null && deployment.Plan.Secret is null).Select(unit => unit.Unit);
+        var unowned = written.Where(unit => state.Jobs.GetValueOrDefault(unit)?.IsDeployed != true);
+        await registry.SetOwnerAsync(unowned, deployment.Plan.App, cancel);
         var indexes = new ConcurrentQueue<ulong>();
         await Waiting.EachAsync(change.Units, Writers, async unit => indexes.Enqueue(await ChangeUnitAsync(unit, deployment, cancel)));
         return change.Units.Count(unit => unit.Present is null) > 1 ? indexes.Max() : 0;

@@ -138,7 +138,7 @@ internal sealed class StepRunner(IRegistry registry, EtcdSurvey? etcd)
         // The scheduler prefers the earlier of two jobs, so the numbers keep their order.
         foreach (var (name, file) in change.Created)
         {
-            await registry.InheritAsync(name, registry.Snapshot, cancel);
+            await UserOrder.InheritAsync(name, registry, registry.Snapshot, cancel);
             await registry.ChangeFileAsync(name, present: null, file, cancel);
         }
 

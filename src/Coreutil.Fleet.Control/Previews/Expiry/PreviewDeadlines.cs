@@ -41,9 +41,7 @@ public sealed class PreviewDeadlines(IRegistry registry, IKeysApi keys, Registry
     /// <summary>Reads the previews from the store, because a mirror may lag. Returns the applications that it has suspended.</summary>
     public async Task<string[]> CheckAsync(CancellationToken cancel)
     {
-        var tree = await keys.FindAsync(layout.Previews, new(IsRecursive: true, IsQuorum: true), cancel);
-        var records = SingleKeys.FilesOf(tree).Where(file => Path.GetFileName(file.Key) == "object");
-        Preview[] previews = [.. records.Select(file => OperationJson.ReadPreview(file.Value)).OfType<Preview>()];
+        Preview[] previews = [.. (await RegistryTree.ReadPreviewsAsync(keys, layout, cancel)).Values];
         var known = _notes.DistinctBy(note => note.Id).ToDictionary(note => note.Id, StringComparer.Ordinal);
         bool isRewound = IsRewound;
         bool hasMissed = false;

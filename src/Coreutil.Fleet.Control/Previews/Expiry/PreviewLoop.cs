@@ -128,7 +128,7 @@ public sealed class PreviewLoop(
     /// <summary>The new record comes first, so the data is always listed. Its write fails if an earlier pass has made it.</summary>
     private async Task RenameAsync(DataRecord data, DataPlace aside, CancellationToken cancel)
     {
-        var renamed = new DataRecord(aside.Kind, aside.Name, [.. data.Uses.Select(use => use with { IsPlaced = false })]);
+        var renamed = data with { Name = aside.Name, Uses = [.. data.Uses.Select(use => use with { IsPlaced = false })] };
         await registry.ChangeDataAsync(new(aside, Present: null, renamed), cancel);
         await registry.ChangeDataAsync(new(data.Place, data, Wanted: null), cancel);
     }

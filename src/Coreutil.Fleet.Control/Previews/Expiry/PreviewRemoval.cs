@@ -5,8 +5,8 @@ using Coreutil.Fleet.Registry.Records;
 namespace Coreutil.Fleet.Previews.Expiry;
 
 /// <summary>
-/// Removes a preview that has ended, over several passes. It destroys the units, and waits for the machines to delete the data. It then
-/// marks the preview as removed, which frees its name. The record stays as long as a machine or a certificate still needs it.
+/// Removes a preview that has ended. It waits for the engine to destroy the units, and for the machines to delete the data. It then marks
+/// the preview as removed, which frees its name. The record stays as long as a machine or a certificate still needs it.
 /// </summary>
 /// <param name="hasFilesAsync">Asks a machine whether a volume or directory has files. Null: it cannot tell.</param>
 internal sealed class PreviewRemoval(IRegistry registry, Func<string, DataPlace, CancellationToken, Task<bool?>> hasFilesAsync)
@@ -32,22 +32,10 @@ internal sealed class PreviewRemoval(IRegistry registry, Func<string, DataPlace,
             return;
         }
 
-        // The write proves that the snapshot is not from before the removal, after which the name may be another application's.
-        if (!await registry.ChangePreviewAsync(preview, preview, cancel))
-        {
-            return;
-        }
-
-        var units = PreviewRules.UnitsOf(preview, snapshot);
-        foreach (var job in units)
-        {
-            await registry.DestroyJobAsync(job.Name, cancel);
-        }
-
         // A holder is a machine with data of the preview. Nobody waits for one that is away, or has reported an error.
         bool hasBusyHolder = preview.Holders.Any(holder => holder.Value == "" && snapshot.Machines.ContainsKey(holder.Key));
         bool mustWait = (hasCertificates || hasBusyHolder) && age <= _removalTimeout;
-        if (units.Length > 0 || mustWait)
+        if (PreviewRules.UnitsOf(preview, snapshot) is not [] || mustWait)
         {
             return;
         }

@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Requests;
 using Coreutil.Fleet.Reservations;
@@ -9,21 +10,15 @@ using static Coreutil.Fleet.Api.FleetApiException;
 
 namespace Coreutil.Fleet.Previews.Requests;
 
-/// <summary>Writes the record of a preview: a deployment renews it, and a stop or an end marks it. The engine's loop removes it.</summary>
+/// <summary>Marks a preview as stopped or ended. The engine's loop removes it.</summary>
 internal sealed class PreviewRecords(OperationContext context)
 {
     /// <summary>Returns what a command waits for while this preview is being removed.</summary>
     public static Blocker EndOf(Preview preview) => new($"the removal of the preview {preview.App}", Claims.Application(preview.App));
 
-    /// <inheritdoc cref="IOperationsApi.EndPreviewAsync"/>
-    public async Task<PreviewEnd> EndAsync(string id, CancellationToken cancel)
+    /// <inheritdoc cref="IOperationsApi.EndAppAsync"/>
+    public async Task<PreviewEnd> EndAsync(Preview preview, RegistrySnapshot snapshot, CancellationToken cancel)
     {
-        var snapshot = await context.ReadAsync(cancel);
-        if (snapshot.Previews.GetValueOrDefault(id) is not { } preview)
-        {
-            return new(IsRemoved: true, Warnings: []);
-        }
-
         if (preview.IsActive)
         {
             await context.Queue.ThrowIfCancelledAsync(snapshot, cancel);
@@ -57,13 +52,6 @@ internal sealed class PreviewRecords(OperationContext context)
         }
     }
 
-    /// <summary>
-    /// Creates, renews or removes the record for a deployment. It comes before the deployment's own writes, so the first unit finds the
-    /// record, and a failed deployment expires too.
-    /// </summary>
-    public Task RenewAsync(Preview? present, Preview? next, CancellationToken cancel) =>
-        (present ?? next) is null ? Task.CompletedTask : WriteAsync(present, next, cancel);
-
     /// <summary>Names each machine that still has data of the preview. A machine that has tried to delete it has left its error.</summary>
     private static string[] WarnOfHolders(Preview preview, RegistrySnapshot snapshot)
     {
@@ -90,13 +78,15 @@ internal sealed class PreviewRecords(OperationContext context)
         });
     }
 
+    /// <summary>Both marks count as a command, so no earlier deployment begins after them.</summary>
     /// <exception cref="FleetApiException">Another command has changed the record, so this one must wait and try again.</exception>
-    private async Task WriteAsync(Preview? present, Preview? wanted, CancellationToken cancel)
+    private async Task WriteAsync(Preview present, Preview wanted, CancellationToken cancel)
     {
-        bool isWritten = await RegistryCall.RunAsync(context.Registry.ChangePreviewAsync(present, wanted, cancel));
-        if (!isWritten)
+        if (!await RegistryCall.RunAsync(context.Registry.TryChangeAppAsync(present.App, Count, present, wanted, cancel)))
         {
-            throw Busy(new("a change of the preview", Claims.Application((present ?? wanted)!.App)));
+            throw Busy(new("a change of the preview", Claims.Application(present.App)));
         }
+
+        AppRecord Count(AppRecord? found) => (found ?? AppRecord.Create(present.App)) with { Revision = (found?.Revision ?? 0) + 1 };
     }
 }

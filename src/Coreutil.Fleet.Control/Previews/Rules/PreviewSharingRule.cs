@@ -20,14 +20,23 @@ internal sealed class PreviewSharingRule : IAdmissionRule
 
         var all = outcome.Units.Values.Where(job => !job.IsExtra).ToLookup(IsGuest);
         var changed = outcome.Changed.ToLookup(IsGuest);
-        var harmful = FindUnstated(all[true].Concat(FindComingGuests(proposal)), changed[false]).Where(one => one.Harm is not null);
-        return JudgeGuests(FindUnstated(changed[true], all[false]), proposal).Concat(harmful.Select(one => JudgeOwner(one, proposal)));
+        var ofGuests = SharedThings.Find([.. changed[true]], [.. all[false]]).Concat(changed[true].SelectMany(FindLeftData));
+        var ofOwners = SharedThings.Find([.. all[true], .. FindComingGuests(proposal)], [.. changed[false]]);
+        var harmful = Unstated(ofOwners).Where(one => one.Harm is not null);
+        return JudgeGuests(Unstated(ofGuests), proposal).Concat(harmful.Select(one => JudgeOwner(one, proposal)));
 
         bool IsGuest(Job job) => proposal.FindPreviewOf(job) is not null;
 
-        Sharing[] FindUnstated(IEnumerable<Job> guests, IEnumerable<Job> owners) =>
+        // The record stands for the units that are gone.
+        IEnumerable<Sharing> FindLeftData(Job guest) =>
+            from left in outcome.FindLeftData(guest)
+            let owner = new Job { Name = left.Record.Uses[^1].Unit, Unit = new("", ""), TargetState = TargetState.Inactive }
+            let risk = "it can change the files that are left there"
+            select SharedDirectories.Describe(guest, owner with { App = left.Record.Owner }, left.Record.Place, risk);
+
+        Sharing[] Unstated(IEnumerable<Sharing> things) =>
         [
-            .. SharedThings.Find([.. guests], [.. owners])
+            .. things
                 .Where(one => proposal.FindPreviewOf(one.Guest)!.Shares?.Contains(one.Name) != true)
                 .OrderBy(one => one.Harm is null)
                 .DistinctBy(one => (one.Guest.App, one.Kind, one.Name, one.Harm is null ? "" : one.Risk)),

@@ -23,16 +23,18 @@ internal static class SharedDirectories
             select Describe(guest, owner);
     }
 
+    public static Sharing Describe(Job guest, Job owner, DataPlace place, string risk) =>
+        new(guest, owner, place.Kind == DataKind.Volume ? "volume" : "directory", place.HostPath ?? place.Name, risk);
+
     private static Sharing Describe(Use guest, Use owner)
     {
-        string name = owner.Place.HostPath ?? owner.Place.Name;
-        string kind = owner.Place.Kind == DataKind.Volume ? "volume" : "directory";
         if (guest.IsDeletedAtStop && owner.Place.Parents.Prepend(owner.Place).Contains(guest.Place))
         {
-            return new(guest.Job, owner.Job, kind, name, "each of its stops deletes the files there") { Harm = Harm.DeletesFiles };
+            var deleting = Describe(guest.Job, owner.Job, owner.Place, "each of its stops deletes the files there");
+            return deleting with { Harm = Harm.DeletesFiles };
         }
 
-        return new(guest.Job, owner.Job, kind, name, $"it can {(guest.IsWritten ? "change" : "read")} the files there");
+        return Describe(guest.Job, owner.Job, owner.Place, $"it can {(guest.IsWritten ? "change" : "read")} the files there");
     }
 
     private static IEnumerable<Use> UsesOf(Job job)

@@ -60,7 +60,7 @@ internal sealed class DrainRequests(OperationContext context)
         foreach (var job in units.Select(snapshot.Jobs.GetValueOrDefault).OfType<Job>())
         {
             jobs = jobs.SetItem(job.Name, job with { Requirements = job.Requirements with { IsSticky = false, IsStrict = false } });
-            data = data.UsedBy(job.Name).ToList().Aggregate(data, (catalog, record) => catalog.With(record.Place, []));
+            data = data.UsedBy(job.Name).ToList().Aggregate(data, (catalog, record) => catalog.With(record.Place, null));
         }
 
         return snapshot with { Jobs = jobs, Data = data };

@@ -10,6 +10,7 @@ using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Previews.Requests;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Reservations.Queue;
 using Coreutil.Fleet.Scheduling;
@@ -82,8 +83,8 @@ public sealed class RegistryOperations(IRegistry registry, Func<CancellationToke
     public Task<DeployStatus> AbortDeploymentAsync(int number, CancellationToken cancel) =>
         new DeploymentRecords(Context).AbortAsync(number, cancel);
 
-    public Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel) =>
-        new PreviewRecords(Context).EndAsync(id, cancel);
+    public Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel) =>
+        new DestroyRequests(Context).EndAsync(id, cancel);
 
     public Task<OperationStatus[]> ListAsync(CancellationToken cancel) => new StatusReader(Context).ListAsync(cancel);
 
@@ -138,6 +139,10 @@ public sealed class RegistryOperations(IRegistry registry, Func<CancellationToke
         var units = snapshot.Jobs.Values.Where(job => job.App is not null).ToLookup(job => job.App!, job => job.Name);
         var previews = snapshot.Previews.Values.Where(preview => !preview.IsRemoved).Select(preview => preview.App);
         var names = units.Select(app => app.Key).Union(previews);
-        return [.. names.Select(app => new AppEntry(app, [.. units[app]], snapshot.FindPreview(app)))];
+        return [.. names.Select(app => new AppEntry(app, [.. units[app]], snapshot.FindPreview(app), IdOf(app)))];
+
+        string? IdOf(string app) => snapshot.IsMigrated && snapshot.Apps.GetValueOrDefault(app) is { State: not AppState.Ended } found
+            ? found.Id
+            : null;
     }
 }

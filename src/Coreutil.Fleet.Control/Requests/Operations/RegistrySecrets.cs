@@ -196,7 +196,7 @@ public sealed class RegistrySecrets(
         }
 
         var writer = new DeploymentWriter(new(registry, read, time) { Requester = Requester });
-        return planner is null ? deployment : await writer.BeginAsync(deployment, planner, cancel);
+        return planner is null ? deployment : await writer.BeginAsync(deployment, planner, preview: null, cancel);
     }
 
     private async Task StoreAsync(

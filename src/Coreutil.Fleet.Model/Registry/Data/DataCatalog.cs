@@ -36,11 +36,10 @@ public sealed class DataCatalog
     /// <summary>Returns the records that have the unit as a user, or as the peer of a user.</summary>
     public IEnumerable<DataRecord> Naming(string unit) => Lookup(_byUnit, unit);
 
-    /// <summary>Replaces the record of a place. Without uses the place has no record.</summary>
-    public DataCatalog With(DataPlace place, ImmutableArray<DataUse> uses)
+    /// <summary>Replaces the record of a place. Null removes it.</summary>
+    public DataCatalog With(DataPlace place, DataRecord? after)
     {
         var before = Find(place);
-        var after = uses.IsEmpty ? null : new DataRecord(place.Kind, place.Name, uses);
         if (before == after)
         {
             return this;

@@ -8,13 +8,26 @@ namespace Coreutil.Fleet.Registry.Data;
 /// <param name="Uses">One for each unit and machine, in the order in which they last began. No decision compares their times.</param>
 public sealed record DataRecord(DataKind Kind, string Name, ImmutableArray<DataUse> Uses)
 {
+    /// <summary>Later data of the same name has another one. Null until the engine has seen a record of 0.7.0.</summary>
+    public string? Id { get; init; }
+
+    /// <summary>The application whose data this is, also after its units are destroyed. Null for a unit without one.</summary>
+    public string? Owner { get; init; }
+
+    /// <summary>The ID of the preview that has created the data, as long as nothing else has used it.</summary>
+    public string? Preview { get; init; }
+
     [JsonIgnore]
     public DataPlace Place => new(Kind, Name);
+
+    /// <summary>Returns the application of the latest use with the highest role.</summary>
+    public static string? FindOwner(IEnumerable<DataUse> uses) => uses.OrderBy(use => use.Role).LastOrDefault()?.App;
 
     /// <summary>Returns null if the machine has no copy.</summary>
     public long? StampOn(string machineId) => Uses.Where(use => use.Machine == machineId).Max(use => (long?)use.Stamp);
 
-    public bool Equals(DataRecord? other) => other is not null && Place == other.Place && Uses.SequenceEqual(other.Uses);
+    public bool Equals(DataRecord? other) => other is not null
+        && (Place, Id, Owner, Preview) == (other.Place, other.Id, other.Owner, other.Preview) && Uses.SequenceEqual(other.Uses);
 
     public override int GetHashCode() => Place.GetHashCode();
 }

@@ -155,12 +155,12 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-images"] => parts.Images.AnswerAsync(http),
             ["x-data", "sizes"] => parts.DataFiles.AnswerSizesAsync(http),
             ["x-data", "presence"] => parts.DataFiles.AnswerPresenceAsync(http),
-            ["x-data" or "x-previews" or "x-queue", ..] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
+            ["x-data" or "x-apps" or "x-previews" or "x-queue", ..] words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-usage"] => parts.Usage.AnswerAsync(http),
             ["x-units", { Length: > 0 } name, "why"] => PlanAsync(http, () => parts.Placement.ExplainAsync(http, name)),
             ["x-absences"] => PlanAsync(http, () => parts.Placement.ListAbsencesAsync(http)),
             ["x-machines", { Length: > 0 } id] => parts.Placement.ForgetAsync(http, id),
-            ["x-apps" or "x-admission" or "x-alerts" or "x-failover" or "x-shortfalls"] words =>
+            ["x-admission" or "x-alerts" or "x-failover" or "x-shortfalls"] words =>
                 PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
             ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]

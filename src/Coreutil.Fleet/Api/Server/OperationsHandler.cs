@@ -42,7 +42,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("GET", ["x-deployments", var number, "texts"]) => await operations.ReadTextsAsync(Number(number), cancel),
                 ("POST", ["x-admission"]) => await WithBodyAsync(http, json.AdmissionRequest, operations.JudgeAsync),
                 ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
-                ("DELETE", ["x-previews", var id]) => await Recorded().EndPreviewAsync(id, cancel),
+                ("DELETE", ["x-apps" or "x-previews", var id]) => await Recorded().EndAppAsync(id, path[0] == "x-previews", cancel),
                 ("PUT", ["x-queue", "own"]) =>
                     await WithBodyAsync(http, json.CommandTarget, (target, stop) => WithoutAnswerAsync(queue.AnnounceAsync(target, stop))),
                 ("DELETE", ["x-queue", "own"]) => await WithoutAnswerAsync(queue.WithdrawAsync(cancel)),

@@ -1,6 +1,7 @@
 using Coreutil.Fleet.Data.Requests;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Requests.Operations;
@@ -65,16 +66,20 @@ internal sealed class RecordedOperations(
         return deployment;
     }
 
-    public async Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel)
+    public async Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel)
     {
-        var before = registry.Snapshot.Previews.GetValueOrDefault(id);
-        var end = await operations.EndPreviewAsync(id, cancel);
-        if (before is { IsActive: true })
+        string? before = FindLiving(registry.Snapshot);
+        var end = await operations.EndAppAsync(id, isPreview, cancel);
+        if (before is not null && FindLiving(registry.Snapshot) is null)
         {
-            caller.Record($"destroy --app {before.App}");
+            caller.Record($"destroy --app {before}");
         }
 
         return end;
+
+        string? FindLiving(RegistrySnapshot snapshot) => isPreview
+            ? snapshot.Previews.Values.FirstOrDefault(preview => preview.Id == id && preview.IsActive)?.App
+            : snapshot.Apps.Values.FirstOrDefault(app => app.Id == id && app.State == AppState.Live)?.Name;
     }
 
     public async Task<QueuedCommand[]> CancelAsync(Cancellation request, CancellationToken cancel)

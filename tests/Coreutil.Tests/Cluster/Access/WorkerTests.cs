@@ -255,7 +255,7 @@ public sealed class WorkerTests : IAsyncDisposable
         var worker = await _nodes.JoinAsync(member, "w", isWorker: true);
         using var store = StoreOf(member);
         await StartUnitAsync(member, "web.service", new UnitOption("X-Fleet", "MachineID", IdOf(worker)));
-        await store.Keys.SetAsync(store.Paths.Deployed("web.service"), "true", new(), Cancel);
+        await store.Keys.SetAsync(store.Paths.UnitRecord("web.service"), """{"id":"1","isDeployed":true}""", new(), Cancel);
         var write = new RouteRow("etcd", "PUT", "/v2/keys/a?value=1");
         (string, string)[] headers = [("X-Etcd-Guest", "true"), ("X-Etcd-Caller", "Unit/0/web.service")];
         string machineKey = new ClusterDirectory(worker.DataDirectory).Tls.KeyFile;

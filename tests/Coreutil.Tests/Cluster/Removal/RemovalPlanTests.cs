@@ -43,8 +43,8 @@ public sealed class RemovalPlanTests
     {
         var guest = _strict with { Unit = "guest.service", IsStrict = false, Standing = DataStanding.BegunEmpty };
         var data = DataCatalog.Empty
-            .With(new(DataKind.Volume, "a"), [_strict with { Machine = "a" }])
-            .With(new(DataKind.Volume, "db"), [guest, _strict]);
+            .With(new(DataKind.Volume, "a"), new(DataKind.Volume, "a", [_strict with { Machine = "a" }]))
+            .With(new(DataKind.Volume, "db"), new(DataKind.Volume, "db", [guest, _strict]));
 
         var loss = Assert.Single(DataLoss.Find(new() { Data = data }, "w", "w"));
 
@@ -59,7 +59,7 @@ public sealed class RemovalPlanTests
         var registry = new RegistrySnapshot
         {
             Jobs = Fleets.ClusterOf([], jobs ?? []).Jobs,
-            Data = DataCatalog.Empty.With(new(DataKind.Volume, "db"), [use]),
+            Data = DataCatalog.Empty.With(new(DataKind.Volume, "db"), new(DataKind.Volume, "db", [use])),
         };
         try
         {

@@ -176,7 +176,8 @@ public sealed class SlowDataTests : IDataWorker, IAsyncDisposable
     private async Task WritePreviewAsync(string id, bool hasEnded)
     {
         var preview = new Preview(id, id, TimeSpan.FromHours(1), [], []) { Ended = hasEnded ? DateTimeOffset.UnixEpoch : null };
-        await _machine.Keys.SetAsync(_machine.Layout.Preview(id), OperationJson.WritePreview(preview), new(), Cancel);
+        string? record = OperationJson.WriteApp(new(id, id) { Previews = [preview] });
+        await _machine.Keys.SetAsync(_machine.Layout.AppRecord(id), record, new(), Cancel);
     }
 
     /// <summary>A first pass has only the slow unit, and gives up its wait. Returns the loads of a second pass with all units.</summary>

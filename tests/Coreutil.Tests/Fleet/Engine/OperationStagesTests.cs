@@ -317,7 +317,7 @@ public sealed class OperationStagesTests
     public void An_instance_that_is_not_sticky_returns_only_if_its_data_has_its_number(string data, string created)
     {
         var use = new DataUse("m1", "web@5.service", DataStanding.Current, DataRole.Guest, _fleet.Now);
-        _fleet.Registry = _fleet.Registry with { Data = _fleet.Registry.Data.With(DataPlace.Parse(data), [use]) };
+        _fleet.RecordUse(data, use);
 
         Assert.Equal(created, Plan(_scale).Pending[0].Unit);
     }

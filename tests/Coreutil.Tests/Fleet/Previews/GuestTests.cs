@@ -416,10 +416,13 @@ public sealed class GuestTests : IDisposable
         _fleet.Type(_fleet.Deploy("shop", database));
         _fleet.Type("destroy --app shop");
 
-        _fleet.Type($"{_fleet.Deploy("pr", database)} --expire 1h");
+        _fleet.Expect(1, $"{_fleet.Deploy("pr", database)} --expire 1h").Says("add --share /var/lib/notes");
+        _fleet.Type($"{_fleet.Deploy("pr", database)} --expire 1h --share /var/lib/notes");
         _fleet.Type("destroy --app pr");
 
-        Assert.Contains(Assert.Single(_fleet.Registry.Data.Records).Uses, use => use.Unit == "shop-db.service");
+        var record = Assert.Single(_fleet.Registry.Data.Records);
+        Assert.Equal("shop", record.Owner);
+        Assert.Contains(record.Uses, use => use.Unit == "shop-db.service");
     }
 
     [Fact]

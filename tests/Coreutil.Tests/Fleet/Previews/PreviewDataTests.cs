@@ -51,7 +51,7 @@ public sealed class PreviewDataTests : IDisposable
         await SweepAsync();
 
         Assert.Equal([$"{_root}/var/lib/private"], Directory.GetFileSystemEntries($"{_root}/var/lib"));
-        Assert.Single(await _keys.ListFilesAsync(_layout.Previews, CancellationToken.None));
+        Assert.Empty(await _keys.ListFilesAsync(_layout.Previews, CancellationToken.None));
     }
 
     [Theory]
@@ -114,7 +114,7 @@ public sealed class PreviewDataTests : IDisposable
     public async Task Data_stays_after_never_even_if_a_restore_brings_the_preview_back()
     {
         await LoadAsync("pr.service", Own, "first");
-        await _keys.DeleteAsync(_layout.Preview("first"), new(), CancellationToken.None);
+        await _keys.DeleteAsync(_layout.AppRecord("first"), new(), CancellationToken.None);
         await SweepAsync();
 
         await EndAsync();
@@ -274,6 +274,7 @@ public sealed class PreviewDataTests : IDisposable
             Ended = hasEnded ? DateTimeOffset.UnixEpoch : null,
             Aside = aside is null ? null : new() { ["state:apps/pr"] = aside },
         };
-        await _keys.SetAsync(_layout.Preview(id), OperationJson.WritePreview(preview), new(), CancellationToken.None);
+        string? record = OperationJson.WriteApp(new(id, id) { Previews = [preview] });
+        await _keys.SetAsync(_layout.AppRecord(id), record, new(), CancellationToken.None);
     }
 }

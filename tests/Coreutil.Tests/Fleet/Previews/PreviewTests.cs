@@ -177,7 +177,7 @@ public sealed class PreviewTests : IDisposable
     public void A_store_that_any_tool_has_taken_back_ends_no_preview(string renewal, bool restartsFleetd)
     {
         _fleet.Type(Deploy("--expire 50s"));
-        var old = _fleet.Registry.FindPreview("pr")!;
+        string old = _fleet.Store[_fleet.Paths.AppRecord("pr")]!;
         _fleet.Type(Deploy($"--expire {renewal}"));
         _fleet.Pass(60);
         if (restartsFleetd)
@@ -185,7 +185,7 @@ public sealed class PreviewTests : IDisposable
             RestartLoop();
         }
 
-        _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.Preview(old.Id), OperationJson.WritePreview(old), new(), cancel));
+        _fleet.Do(cancel => _fleet.Store.SetAsync(_fleet.Paths.AppRecord("pr"), old, new(), cancel));
         _fleet.Pass(120);
 
         Assert.True(Exists);

@@ -197,7 +197,7 @@ internal sealed class FleetWorld
             MarkUnwanted(unit);
         }
 
-        Finish(_user.MarkDeployedAsync(IsDeployed(unit) ? [unit] : [], CancellationToken.None));
+        Finish(_user.SetOwnerAsync(IsDeployed(unit) ? [unit] : [], app: null, CancellationToken.None));
         Finish(_user.CreateJobAsync(unit, new(UnitText.HashOf(text), text), target, CancellationToken.None));
         _wanted[unit] = (text, target);
     }

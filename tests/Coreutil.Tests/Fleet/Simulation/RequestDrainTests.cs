@@ -39,7 +39,7 @@ public sealed class RequestDrainTests : IDisposable
         Assert.Equal(Endpoint, Assert.Single(table.FindWithdrawn(WithdrawalReason.Stopping)).Endpoint);
         Assert.Equal(hasSuccessor, table.IsDraining(table.UnitsOf("w")));
         Report(_idle);
-        _fleet.Pass(1);
+        _fleet.Pass(2);
 
         Assert.True(HasStopped);
         _fleet.Until(() => exit.IsCompleted);

@@ -29,7 +29,7 @@ internal sealed class ScriptedOperations : IOperationsApi
     public Task<Dictionary<string, string>> ReadTextsAsync(int number, CancellationToken cancel) =>
         throw new NotSupportedException();
 
-    public Task<PreviewEnd> EndPreviewAsync(string id, CancellationToken cancel) => throw new NotSupportedException();
+    public Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel) => throw new NotSupportedException();
 
     public Task<AppEntry[]> ListAppsAsync(CancellationToken cancel) => throw new NotSupportedException();
 

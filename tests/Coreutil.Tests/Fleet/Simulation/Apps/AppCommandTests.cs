@@ -17,8 +17,12 @@ public sealed class AppCommandTests : IDisposable
         _fleet.Release(
             ("admin", Text("v", "Port=auto\nRoute=http://a.test/admin\nRoutePassword=team")),
             ("web", Text("v", "Port=auto\nRoute=http://a.test\nRoutePassword=none")));
+        var left = new List<string>();
+        _fleet.Store.Happened += _ => left.Add(string.Join(' ', _fleet.Registry.Jobs.Keys));
 
-        Assert.Matches("(?s)Destroyed a-web.*Destroyed a-admin", _fleet.Type("destroy --app a"));
+        _fleet.Type("destroy --app a");
+
+        Assert.Equal(["a-admin.service a-web.service", "a-admin.service", ""], left.Distinct());
     }
 
     [Theory]

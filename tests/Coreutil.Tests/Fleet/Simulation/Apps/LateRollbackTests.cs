@@ -12,7 +12,9 @@ public sealed class LateRollbackTests
     public void A_rollback_brings_the_old_version_back_whenever_the_deployment_ends()
     {
         var outcomes = new HashSet<bool>();
-        for (int tenths = 5; tenths <= 80; tenths += 5)
+
+        // The stop of the old version takes up to five seconds.
+        for (int tenths = 5; tenths <= 130; tenths += 5)
         {
             using var fleet = new ScriptedFleet();
             fleet.Type(fleet.Deploy("shop", ("web", Text("v1"))));

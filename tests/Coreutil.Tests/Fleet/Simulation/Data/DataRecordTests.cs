@@ -60,7 +60,7 @@ public sealed class DataRecordTests : IDisposable
     {
         _fleet.StartOn("m2", Service(""), "a");
         _fleet.StartOn("m3", Service(""), "b");
-        _fleet.Do(cancel => _fleet.User.MarkDeployedAsync(["a.service", "b.service"], cancel));
+        _fleet.Do(cancel => _fleet.User.SetOwnerAsync(["a.service", "b.service"], app: null, cancel));
         _fleet.Pass(15);
         _fleet.Stops.Clear();
         _fleet.RestartAll(isUpgrade: true);

@@ -170,7 +170,7 @@ public sealed class DeployedDataTests : IDisposable
     private void MarkWhileDown(params string[] units)
     {
         _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Kill()));
-        _fleet.Do(cancel => _fleet.User.MarkDeployedAsync(units, cancel));
+        _fleet.Do(cancel => _fleet.User.SetOwnerAsync(units, app: null, cancel));
         _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Start()));
         _fleet.Pass(40);
     }

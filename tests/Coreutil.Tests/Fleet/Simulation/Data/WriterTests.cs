@@ -139,7 +139,7 @@ public sealed class WriterTests : IDisposable
     public void Units_that_share_data_when_they_become_sticky_go_on_and_may_return()
     {
         _fleet.StartOn("m2", Service(""), "a", "b");
-        _fleet.Do(cancel => _fleet.User.MarkDeployedAsync(["a.service", "b.service"], cancel));
+        _fleet.Do(cancel => _fleet.User.SetOwnerAsync(["a.service", "b.service"], app: null, cancel));
         _fleet.Pass(15);
         Assert.Empty(_fleet.Stops);
 

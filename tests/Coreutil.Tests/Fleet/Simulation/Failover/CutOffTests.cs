@@ -182,7 +182,7 @@ public sealed class CutOffTests : IDisposable
     [Fact]
     public void The_engine_marks_the_units_that_an_earlier_one_has_deployed()
     {
-        _fleet.Do(cancel => _fleet.Store.DeleteAsync(_fleet.Paths.Deployed(Worker), new(), cancel));
+        _fleet.Do(cancel => _fleet.Store.DeleteAsync(_fleet.Paths.UnitRecord(Worker), new(), cancel));
         _fleet.Do(cancel => _fleet.Store.DeleteAsync(_fleet.Paths.AppRecord(""), new(), cancel));
         _fleet.Pass(5);
         _fleet.Do(cancel => _fleet.User.ForgetDeploymentsAsync([1], cancel));

@@ -17,6 +17,7 @@ internal sealed class SimulatedFleetctl
     private readonly StringWriter _output = new();
     private readonly (int Request, TimeSpan Time)? _sleep;
     private (RegistrySnapshot? Source, RegistrySnapshot Shown) _seen = (null, RegistrySnapshot.Empty);
+    private Task _asleep = Task.CompletedTask;
     private int _noted;
     private int _requests;
 
@@ -66,7 +67,7 @@ internal sealed class SimulatedFleetctl
             Environment = [],
             Time = _cluster.Time,
         };
-        var keys = new GuardedKeys(_link, BeforeWriteAsync);
+        var keys = new GuardedKeys(_link, SleepAsync);
         var api = new RegistryApi(keys, _cluster.Paths, _cluster.Time, ReadAsync, _cluster.Machines[0].Etcd)
         {
             Key = SimulatedMachine.ClusterKey,
@@ -109,12 +110,12 @@ internal sealed class SimulatedFleetctl
         return Line.StartsWith("deploy ", StringComparison.Ordinal) ? SimulatedRoutes.WithIngress(_seen.Shown) : _seen.Shown;
     }
 
-    /// <summary>fleetd checks and deletes a unit within one request, so a <c>destroy</c> cannot sleep between the two.</summary>
-    private Task BeforeWriteAsync(CancellationToken cancel) =>
-        _requests > 0 && Line.StartsWith("destroy ", StringComparison.Ordinal) ? Task.CompletedTask : SleepAsync(cancel);
-
-    private Task SleepAsync(CancellationToken cancel) =>
-        _requests++ == _sleep?.Request ? Task.Delay(_sleep.Value.Time, _cluster.Time, cancel) : Task.CompletedTask;
+    /// <summary>The whole process sleeps, so it renews no ticket either.</summary>
+    private Task SleepAsync(CancellationToken cancel)
+    {
+        _asleep = _requests++ == _sleep?.Request ? Task.Delay(_sleep.Value.Time, _cluster.Time, cancel) : _asleep;
+        return _asleep.IsCompleted ? Task.CompletedTask : _asleep;
+    }
 
     private void NoteOutput()
     {

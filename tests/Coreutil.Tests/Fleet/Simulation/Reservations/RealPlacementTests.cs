@@ -98,7 +98,7 @@ public sealed class RealPlacementTests : IDisposable
 
         _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Kill()));
         _fleet.Do(cancel => _fleet.User.ChangeDataAsync(new(record.Place, record, record with { Uses = [.. older] }), cancel));
-        _fleet.Do(cancel => _fleet.User.MarkDeployedAsync(isDeployed ? instances : [], cancel));
+        _fleet.Do(cancel => _fleet.User.SetOwnerAsync(isDeployed ? instances : [], app: null, cancel));
         _fleet.Do(() => _fleet.Machines.ToList().ForEach(machine => machine.Start()));
         _fleet.Pass(40);
 

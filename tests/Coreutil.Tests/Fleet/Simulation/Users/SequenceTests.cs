@@ -384,7 +384,7 @@ public sealed class SequenceTests : IDisposable
         string start = $"start {_fleet.Write("shop-db.service", Database())}";
         Data.DataFleet.Type(_fleet, start, "drain m1", "unload shop-db", "start shop-db", "undrain m1");
         Data.DataFleet.Type(_fleet, then);
-        _fleet.Do(cancel => _fleet.User.SetAppAsync(["shop-db.service"], "shop", cancel));
+        _fleet.Do(cancel => _fleet.User.SetOwnerAsync(["shop-db.service"], "shop", cancel));
         _fleet.Pass(3);
         Assert.Equal("state:db/m1/current state:db/m2/begun-empty", Data.DataFleet.Copies(_fleet));
     }

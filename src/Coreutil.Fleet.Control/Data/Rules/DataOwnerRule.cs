@@ -1,0 +1,39 @@
+using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Data;
+
+namespace Coreutil.Fleet.Data.Rules;
+
+/// <summary>
+/// Data keeps its owner when no unit names it any more. The owner's own file without <c>--app</c> is refused. Any other permanent unit gets
+/// a note, because that is the way to hand data over.
+/// </summary>
+internal sealed class DataOwnerRule : IAdmissionRule
+{
+    public IEnumerable<Violation> Find(Outcome outcome) =>
+        from job in outcome.Changed
+        where outcome.Proposal.ChecksDataOf(job) && outcome.Proposal.FindPreviewOf(job) is null
+        from left in outcome.FindLeftData(job)
+        where left.Record.Owner is not null || left.Record.Kind == DataKind.Volume
+        select Describe(job, left.Claim, left.Record);
+
+    private static Violation Describe(Job job, DataClaim claim, DataRecord record)
+    {
+        string key = $"{job.Name} {claim.Place}";
+
+        // The prefix of an application can give a volume the name that a unit without an application has used.
+        if (record.Owner is not { } app)
+        {
+            string text = $"{job.Name}: {claim} has the data of the destroyed {record.Uses[0].Unit}, and the unit will use it";
+            return new(key, text) { Weight = Weight.Note };
+        }
+
+        string cause = $"{job.Name}: {claim} has the data of the application {app}";
+        if (job.App is null && record.Uses.Any(use => Instance.ServiceOf(use.Unit) == $"{app}-{job.Service}"))
+        {
+            return new(key, $"{cause}: add --app {app}, or give the file another name to take the data over", job.Name);
+        }
+
+        return new(key, $"{cause}, and the unit will use it") { Weight = Weight.Note };
+    }
+}
