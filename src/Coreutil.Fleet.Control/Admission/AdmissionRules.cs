@@ -33,7 +33,6 @@ public static class AdmissionRules
         (new ContainerNameRule(), ErrorCode.AddressInUse),
         (new SurgeRule(), ErrorCode.AddressInUse),
         (new SharedDataRule(), ErrorCode.DataInUse),
-        (new SiblingDataRule(), ErrorCode.DataLeftBehind),
         (new ContainerTieRule(), ErrorCode.Invalid),
         (new SplitDataRule(), ErrorCode.AddressInUse),
         (new AbsentDataRule(), ErrorCode.DataUnreachable),

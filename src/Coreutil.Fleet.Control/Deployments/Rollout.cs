@@ -233,7 +233,7 @@ public sealed class Rollout(Deployment deployment, ClusterState state)
     {
         if (_changes.FindUnbegun(Applied) is { } job)
         {
-            return new RolloutAction.Withdraw(job.Name, job.Application.OnceHash!);
+            return new RolloutAction.CancelJob(job.Name, job.Application.OnceHash!);
         }
 
         // Instances that have got the new file in another way join the applied steps, so that they are restored too.

@@ -24,7 +24,7 @@ public abstract record RolloutAction
     public sealed record WaitForUnchanged(OperationReason Reason) : Wait(Reason);
 
     /// <summary>Marks the record of a job, unless a machine has claimed its run by then.</summary>
-    public sealed record Withdraw(string Unit, string OnceHash) : RolloutAction;
+    public sealed record CancelJob(string Unit, string OnceHash) : RolloutAction;
 
     /// <summary>The timeout does not run meanwhile, because the move has a limit of its own.</summary>
     public sealed record WaitForMove(OperationReason Reason) : Wait(Reason);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Applications;
+using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Migrations.History;
@@ -120,7 +121,7 @@ internal sealed class EngineWrites(IRegistry registry, Func<CancellationToken, T
         async Task StoreAsync(AppRecord app)
         {
             string? known = OperationJson.WriteApp(snapshot.Apps.GetValueOrDefault(app.Name));
-            var wanted = AppCleanup.Tidy(app, snapshot);
+            var wanted = AppResults.Tidy(app, snapshot);
             if (OperationJson.WriteApp(wanted) != known)
             {
                 // A command's write starts another pass, which then adds to it.

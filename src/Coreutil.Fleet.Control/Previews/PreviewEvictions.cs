@@ -41,7 +41,7 @@ internal sealed class PreviewEvictions(string? app, RegistrySnapshot snapshot, F
     }
 
     /// <summary>Returns as few previews as suffice. If there is a choice, those with the nearest deadline go.</summary>
-    /// <param name="newUnits">The command's units. A preview to which a permanent unit connects is no guest, and stays.</param>
+    /// <param name="newUnits">The command's units. A preview to which a permanent unit connects stays.</param>
     /// <exception cref="FleetApiException">The command is refused without the previews too.</exception>
     public Evicted[] Find(IReadOnlyCollection<Job> newUnits)
     {

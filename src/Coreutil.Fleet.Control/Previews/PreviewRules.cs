@@ -26,9 +26,9 @@ internal static class PreviewRules
         _ => null,
     };
 
-    /// <summary>Returns the record that admission judges, or null for a permanent application.</summary>
+    /// <summary>Returns the preview with the lifetime and the shares of the request, or null for a permanent application.</summary>
     /// <exception cref="FleetApiException">The application cannot be a preview.</exception>
-    public static Preview? Foresee(DeployRequest request, string? app, RegistrySnapshot snapshot)
+    public static Preview? AsRequested(DeployRequest request, string? app, RegistrySnapshot snapshot)
     {
         var present = snapshot.FindPreview(app);
         if ((request.Expire ?? present?.Lifetime) is not { Ticks: not 0 } lifetime)
@@ -36,15 +36,15 @@ internal static class PreviewRules
             return null;
         }
 
-        var preview = present ?? Begin(app!, snapshot);
+        var preview = present ?? Create(app!, snapshot);
         return preview with { Lifetime = lifetime, Shares = request.Shares?.Union(preview.Shares ?? []).ToArray() ?? preview.Shares };
     }
 
-    /// <summary>Returns the record after the deployment, or null for a permanent application.</summary>
+    /// <summary>Returns that preview with its new deadline and hosts, or null for a permanent application.</summary>
     /// <exception cref="FleetApiException">The deployment is refused.</exception>
-    public static Preview? Plan(DeployRequest request, DeployScope scope, RegistrySnapshot snapshot, DateTimeOffset now)
+    public static Preview? Renew(DeployRequest request, DeployScope scope, RegistrySnapshot snapshot, DateTimeOffset now)
     {
-        if (Foresee(request, request.App, snapshot) is not { } preview)
+        if (AsRequested(request, request.App, snapshot) is not { } preview)
         {
             return null;
         }
@@ -93,7 +93,7 @@ internal static class PreviewRules
     public static IEnumerable<string> HostsOf(IEnumerable<Job> jobs) =>
         jobs.SelectMany(job => job.Application.Routes.Concat(job.Application.Site.Redirects)).Select(route => route.Host);
 
-    private static Preview Begin(string app, RegistrySnapshot snapshot)
+    private static Preview Create(string app, RegistrySnapshot snapshot)
     {
         bool exists = snapshot.Jobs.Values.Any(job => job.App == app);
         ThrowIfRefused(exists ? $"{app} is a permanent application, so it cannot expire: choose a new name, or leave out --expire" : null);

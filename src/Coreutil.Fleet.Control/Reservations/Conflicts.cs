@@ -50,7 +50,7 @@ internal static class Conflicts
     /// <param name="ticketId">The command's own ticket. Without one it is the last in the queue.</param>
     public static Blocker? FindBlocker(Intent intent, ClusterState state, string ticketId = "")
     {
-        var others = state.Tickets.Remove(ticketId).Values.OrderBy(ticket => ticket.Place);
+        var others = state.Tickets.Remove(ticketId).Values.OrderBy(ticket => ticket.Sequence);
         if (intent.Units is { } units)
         {
             // A deployment only shares the memory for its new units, but PlannedUnits must still look whether both fit.
@@ -60,7 +60,7 @@ internal static class Conflicts
             return FindDeployment(needs, harmed) ?? FindTicket(intent.Needs, others.Where(ticket => ticket.Attempt is not null));
         }
 
-        ulong place = TicketNames.FindPlace(state.Tickets, ticketId) ?? ulong.MaxValue;
+        ulong place = Ticket.FindSequence(state.Tickets, ticketId) ?? ulong.MaxValue;
         var earlier = others.Where(ticket => ticket.Attempt is not null || ComesFirst(ticket));
         var blocker = FindOperation(intent.Needs, state) ?? FindRivalForMemory(intent, others, state) ?? FindTicket(intent.Needs, earlier);
         if (blocker?.Ticket is { } queued && FindOperation(queued.Reservation, state) is { } cause)
@@ -70,7 +70,7 @@ internal static class Conflicts
 
         return blocker;
 
-        bool ComesFirst(Ticket other) => other.IsOfPreview == intent.IsOfPreview ? other.Place < place : intent.IsOfPreview;
+        bool ComesFirst(Ticket other) => other.IsOfPreview == intent.IsOfPreview ? other.Sequence < place : intent.IsOfPreview;
     }
 
     /// <summary>Returns the deployment that keeps the engine from moving these units, or null.</summary>

@@ -6,10 +6,13 @@ using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Applications;
 
-/// <summary>Adds the result of a finished deployment to the records. That happens once, and no rule reads the deployment again.</summary>
-internal static class AppResults
+/// <summary>The engine's half of the records. It adds the result of a deployment once, and no rule reads that deployment again.</summary>
+public static class AppResults
 {
-    public static ImmutableSortedDictionary<string, AppRecord> Add(
+    /// <summary>A record is one value in etcd.</summary>
+    public const int MostPrunedRuns = 1000;
+
+    internal static ImmutableSortedDictionary<string, AppRecord> Add(
         ImmutableSortedDictionary<string, AppRecord> apps, Deployment ended, RegistrySnapshot snapshot)
     {
         // An adoption takes units along, so the records of other applications may be outdated too.
@@ -24,7 +27,7 @@ internal static class AppResults
         // A command of an earlier release has not stored what it wanted, and a lost record has taken that along.
         if (ended.Plan.AppId is null || !snapshot.Apps.ContainsKey(name))
         {
-            own = AppIntents.Add(own with { Id = ended.Plan.AppId ?? own.Id }, ended.Plan, snapshot);
+            own = AppRecords.AddIntent(own with { Id = ended.Plan.AppId ?? own.Id }, ended.Plan, snapshot);
         }
 
         own = ended.Progress.Phase == OperationPhase.Done ? AddSuccess(own, ended.Plan, snapshot) : AddFailure(own, ended, snapshot);
@@ -36,6 +39,35 @@ internal static class AppResults
             Renames = AddRenames(own.Renames, ended, snapshot),
             PrunedRuns = [.. own.PrunedRuns, .. FindPruned(ended)],
         });
+    }
+
+    /// <summary>Drops what concerns nothing in the cluster any more. Returns null if nothing is left of the application.</summary>
+    public static AppRecord? Tidy(AppRecord app, RegistrySnapshot snapshot)
+    {
+        int[] recorded = Array.FindAll(app.Recorded, snapshot.Deployments.ContainsKey);
+
+        // A command writes the record before its deployment.
+        bool isAwaited = snapshot.Tickets.Values.Any(ticket => ticket.Target?.App == app.Name);
+        if (recorded is [] && app.Previews is [] && !isAwaited && !AppRecords.IsInUse(app, snapshot))
+        {
+            return null;
+        }
+
+        var units = snapshot.Jobs.Values.Select(job => job.Id);
+        return app with
+        {
+            Recorded = recorded,
+            Halted = Array.FindAll(app.Halted, number => snapshot.Deployments.GetValueOrDefault(number)?.HasNewFiles(snapshot) == true),
+            Unproven = app.Unproven is [] ? [] : [.. app.Unproven.Intersect(units)],
+            Switched = app.Switched is [] ? [] : [.. app.Switched.Intersect(units)],
+            PassedFiles = Array.FindAll(app.PassedFiles, snapshot.UnitFiles.ContainsKey),
+            TriedSecrets = Array.FindAll(app.TriedSecrets, secret => snapshot.CurrentSecret(secret.Name) == secret),
+            Renames = Array.FindAll(app.Renames, HasUnit),
+            PrunedRuns = [.. app.PrunedRuns.TakeLast(MostPrunedRuns)],
+        };
+
+        bool HasUnit(UnitRename rename) =>
+            snapshot.Jobs.ContainsKey(rename.To) || (rename.IsUnfinished && AppRecords.FindOld(rename, snapshot) is not null);
     }
 
     /// <summary>Forgets the halted deployments and the pruned runs of the units that this deployment has taken over.</summary>

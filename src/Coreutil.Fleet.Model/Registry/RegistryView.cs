@@ -350,7 +350,7 @@ internal sealed class RegistryView
     private static Ticket? ReadTicket(MirroredKey key)
     {
         var ticket = OperationJson.TryRead(key.Value, OperationJson.Default.Ticket);
-        return ticket is { Place: 0 } ? ticket with { Place = key.CreatedIndex } : ticket;
+        return ticket is { Sequence: 0 } ? ticket with { Sequence = key.CreatedIndex } : ticket;
     }
 
     private ImmutableSortedDictionary<string, Preview> ReadPreviews(IEnumerable<AppRecord> apps, IEnumerable<Preview> former)

@@ -162,14 +162,14 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
             // The removal of an application takes the template's owner away before the instances.
             var updated = earlier with { Role = role, IsStrict = use.IsStrict, App = job.App ?? earlier.App, Peers = use.Peers };
 
-            // A guest that becomes strict owns its files, unless another unit keeps this very place.
-            bool isOnlyKeeper = earlier.Role == DataRole.Guest && role != DataRole.Guest && uses.All(IsGuestOrSibling);
+            // A unit that becomes strict owns its files, unless another unit keeps this very place.
+            bool isOnlyKeeper = earlier.Role == DataRole.NonOwner && role != DataRole.NonOwner && uses.All(IsNonOwnerOrSibling);
             updated = isOnlyKeeper && earlier.IsUnchosen ? updated with { Standing = DataStanding.Current } : updated;
             Set(place, uses.Replace(earlier, updated with { KeepsName = keepsName || earlier.KeepsName }));
             return;
         }
 
-        if (role == DataRole.Guest && place.Kind != DataKind.Volume && view.Uses.Length == 0)
+        if (role == DataRole.NonOwner && place.Kind != DataKind.Volume && view.Uses.Length == 0)
         {
             return;
         }
@@ -177,7 +177,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         // Services that ran apart before there was a record each have their own data, which must not be mixed.
         // The same holds for a deployed unit that has become strict where it runs, as at an upgrade.
         bool hadNoRecord = role == DataRole.Owner && !_before.Overlapping(place).Any();
-        bool hasBecomeStrict = earlier is null && role != DataRole.Guest && job is { IsDeployed: true, Requirements.IsStrict: true };
+        bool hasBecomeStrict = earlier is null && role != DataRole.NonOwner && job is { IsDeployed: true, Requirements.IsStrict: true };
         bool isFound = (hadNoRecord || hasBecomeStrict) && State.StateOf(job, machineId) is not null;
         var standing = isFound ? DataStanding.Current : view.StandingOn(machineId);
         long stamp = State.Data.Find(place)?.StampOn(machineId) ?? now.ToUnixTimeMilliseconds();
@@ -200,7 +200,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         var others = uses.Where(other => other != earlier && !replaced.Contains(other));
         Set(place, [.. others.Select(other => IsLeft(other) ? other with { Standing = DataStanding.Older } : other), use]);
 
-        bool IsGuestOrSibling(DataUse other) => other.Role == DataRole.Guest || DataView.AreSiblings(other.Unit, job.Name);
+        bool IsNonOwnerOrSibling(DataUse other) => other.Role == DataRole.NonOwner || DataView.AreSiblings(other.Unit, job.Name);
 
         bool IsLeft(DataUse other) => !view.IsKept && !other.IsPlaced && other.Machine != machineId && view.Uses.Contains(other);
     }

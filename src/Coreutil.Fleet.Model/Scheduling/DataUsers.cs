@@ -53,7 +53,7 @@ public sealed class DataUsers
         return [.. others.OrderByDescending(other => DataView.RoleOf(other.Job)).ThenBy(other => other.Job.Name, StringComparer.Ordinal)];
     }
 
-    private static bool IsKeeper(Job job, DataPlace place) => DataView.RoleOf(job, place) != DataRole.Guest;
+    private static bool IsKeeper(Job job, DataPlace place) => DataView.RoleOf(job, place) != DataRole.NonOwner;
 
     private static IEnumerable<(DataPlace, bool, bool)> KeysOf(Job job)
     {

@@ -17,12 +17,12 @@ public sealed class DataView
         Place = place;
         DataUse[] around = [.. state.Data.Overlapping(place).SelectMany(record => record.Uses).Where(use => !use.IsSpread)];
         var same = (state.Data.Find(place)?.Uses ?? []).RemoveAll(use => use.IsSpread);
-        bool isOnlyNested = around.Any(use => use.Role != DataRole.Guest) && same.All(use => use.Role == DataRole.Guest);
+        bool isOnlyNested = around.Any(use => use.Role != DataRole.NonOwner) && same.All(use => use.Role == DataRole.NonOwner);
         IsSpread = isOnlyNested && Spreading.Spreads(job, state.Jobs, state.Data);
         _allUses = IsSpread ? [] : around;
 
         // A backup of a whole tree must not draw the users of its other directories.
-        DataUse[] relevant = IsSpread || around.Any(use => use.Role != DataRole.Guest) ? _allUses : [.. same];
+        DataUse[] relevant = IsSpread || around.Any(use => use.Role != DataRole.NonOwner) ? _allUses : [.. same];
         var byApartness = relevant.ToLookup(use => AreApart(job, use.Unit, state));
         var otherOwners = byApartness[true].Where(use => use is { Role: DataRole.Owner, Standing: not DataStanding.Older });
         Foreign = otherOwners.Select(use => use.Machine).ToHashSet();
@@ -33,7 +33,7 @@ public sealed class DataView
         var deciding = Array.FindAll(current, use => use.Role == highest);
         var own = Array.FindAll(deciding, use => use.Unit == job.Name);
         Homes = [.. (own.Length > 0 ? own : deciding).Select(use => use.Machine).Reverse().Distinct()];
-        IsKept = highest != DataRole.Guest || (job.Requirements.IsSticky && own.Length > 0);
+        IsKept = highest != DataRole.NonOwner || (job.Requirements.IsSticky && own.Length > 0);
         Unchosen = [.. Uses.Where(use => use.IsUnchosen && !Homes.Contains(use.Machine) && Concerns(use)).Reverse()];
 
         // A dump of a strict database must not succeed in an empty directory.
@@ -99,12 +99,12 @@ public sealed class DataView
     public static DataRole RoleOf(Job job, DataPlace place)
     {
         bool writes = place.Kind == DataKind.Unit || job.Requirements.Data.Any(data => data.IsWritable && data.Place == place);
-        return writes ? RoleOf(job) : DataRole.Guest;
+        return writes ? RoleOf(job) : DataRole.NonOwner;
     }
 
     public static DataRole RoleOf(Job job) => job.Requirements switch
     {
-        { IsSticky: false } => DataRole.Guest,
+        { IsSticky: false } => DataRole.NonOwner,
         { IsOneTime: true } => DataRole.Command,
         _ => DataRole.Owner,
     };
@@ -136,7 +136,7 @@ public sealed class DataView
 
     /// <summary>True if a user has asked for an empty start, which the old files on this machine would spoil.</summary>
     public bool IsSpoiledOn(string machineId) => !IsKept && !Homes.Contains(machineId)
-        && Uses.Any(use => use.Machine == machineId && use is { Standing: DataStanding.Older, Role: not DataRole.Guest });
+        && Uses.Any(use => use.Machine == machineId && use is { Standing: DataStanding.Older, Role: not DataRole.NonOwner });
 
     /// <summary>Returns what the unit finds on this machine.</summary>
     public DataStanding StandingOn(string machineId)

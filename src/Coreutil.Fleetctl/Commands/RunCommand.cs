@@ -91,7 +91,7 @@ internal static class RunCommand
         IFleetApi api, AppletContext context, Shipment shipment, LocalUnit unit, CancellationToken cancel)
     {
         string name = unit.Name;
-        string nameOfRun = RunName.For(name);
+        string nameOfRun = RunMark.NameFor(name);
         bool isLocal = unit.Path.Length > 0;
         if (isLocal && unit.Build is { } build)
         {

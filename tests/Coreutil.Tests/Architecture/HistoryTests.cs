@@ -12,11 +12,11 @@ public sealed class HistoryTests
     public void No_rule_reads_a_finished_deployment()
     {
         string[] storing = ["RegistrySnapshot", "RegistryView", "PreviewEvictions", "DeploymentPlanner", "ClusterBackupState"];
-        string[] recording = ["AppRecords", "AppResults", "AppIntents"];
+        string[] recording = ["AppRecords", "AppResults"];
         string[] showing = ["RegistryOperations", "DeploymentRecords", "StatusReader", "Survey", "RecordedOperations", "ClusterMetrics"];
         string[] rollingBack = ["DeployRequests", "RollbackRules"];
         string[] alerting = ["OperationFaults"];
-        string[] cleaning = ["AppCleanup", "AppHistory", "OwnedFile", "RegistryCare", "RegistrySecrets"];
+        string[] cleaning = ["AppHistory", "OwnedFile", "RegistryCare", "RegistrySecrets"];
         var history = typeof(RegistrySnapshot).GetProperty(nameof(RegistrySnapshot.Deployments))!.GetMethod!;
 
         var readers = _assemblies.SelectMany(name => FolderDependencies.FindCallers(Assembly.Load($"Coreutil.{name}"), history));

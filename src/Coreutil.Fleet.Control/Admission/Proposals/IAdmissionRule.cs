@@ -1,3 +1,5 @@
+using Coreutil.Fleet.Jobs;
+
 namespace Coreutil.Fleet.Admission.Proposals;
 
 /// <summary>One condition for the units of a cluster. <see cref="AdmissionRules"/> has the list.</summary>
@@ -22,6 +24,13 @@ internal sealed record Violation(string Key, string Text, string? Unit = null)
 
     /// <summary>For <see cref="Weight.UnlessAbandoned"/>: how to keep the data. The note of a command that goes on lacks it.</summary>
     public string? Advice { get; init; }
+
+    /// <summary>Refuses a new or changed file. A stored one still starts, scales, takes a new secret and rolls back.</summary>
+    public static Violation OfChangedFile(Job job, string text)
+    {
+        string written = SecretPins.Remove(new(UnitText.Read(job.Unit.Text))).Serialise();
+        return new($"{job.Service} {UnitText.HashOf(written)}", text, job.Name) { Weight = Weight.IfNewUnlessRollback };
+    }
 }
 
 internal enum Weight

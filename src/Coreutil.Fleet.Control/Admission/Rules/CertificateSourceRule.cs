@@ -21,7 +21,7 @@ internal sealed class CertificateSourceRule : IAdmissionRule
             from job in outcome.Changed
             from route in SecureRoutesOf(job)
             where !CanBeOrdered(route.Host, outcome.Proposal.Before) && !HasOwnCertificate(route.Host, outcome)
-            select ChangedFile.Refuse(job, Describe(job, route));
+            select Violation.OfChangedFile(job, Describe(job, route));
     }
 
     private static IEnumerable<Route> SecureRoutesOf(Job job) =>

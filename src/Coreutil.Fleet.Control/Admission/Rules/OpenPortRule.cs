@@ -27,7 +27,7 @@ internal sealed class OpenPortRule : IAdmissionRule
         bool isFiltered = wanted.Any(machine => machine.HasPrivatePorts);
         if (isFiltered && UnitPort.FindGap(job) is { } gap)
         {
-            yield return ChangedFile.Refuse(job, $"{gap}. Or {ToOpen}");
+            yield return Violation.OfChangedFile(job, $"{gap}. Or {ToOpen}");
         }
 
         if ((isFiltered || job.Application.Site.Password is not null) && UnitPort.FindPublished(job) is { } published)

@@ -25,7 +25,7 @@ internal sealed class PublishedPortRule : IAdmissionRule
         }
     }
 
-    private static Violation Refuse(Job job, string setting, string written, string ports) => ChangedFile.Refuse(
+    private static Violation Refuse(Job job, string setting, string written, string ports) => Violation.OfChangedFile(
         job,
         $"{job.Service}: {setting}{written} is open to everybody, also behind a firewall: "
         + $"write {setting}127.0.0.1:{ports} for this machine alone, or {setting}0.0.0.0:{ports} if you mean it");

@@ -172,7 +172,7 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
 
     private bool HasSucceeded(Job job)
     {
-        var records = PrunedRuns.Find(new Dictionary<string, StoredUnit> { [job.Name] = job.Unit }, undone.Plan.App, snapshot);
+        var records = JobRuns.FindPruned(new Dictionary<string, StoredUnit> { [job.Name] = job.Unit }, undone.Plan.App, snapshot);
         return (job with { Runs = OperationJson.ReadRuns(records.GetValueOrDefault(job.Name)) }).OnlyRun?.Result == RunResult.Succeeded;
     }
 

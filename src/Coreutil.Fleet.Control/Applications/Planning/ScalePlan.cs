@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units;
@@ -18,6 +19,9 @@ public sealed record ScaledInstance(
 /// <summary>Plans the steps that give a template a number of numbered instances.</summary>
 public static class ScalePlan
 {
+    /// <summary>The instances that one command destroys end within this time, in no particular order.</summary>
+    private static readonly TimeSpan _oneCommand = TimeSpan.FromSeconds(5);
+
     internal static string? WhyMalformed(OperationRequest request) =>
         request is { Units: [var template], Count: >= 0 and <= OperationRequest.MaxUnits } && UnitName.IsTemplate(template)
             ? null
@@ -36,7 +40,7 @@ public static class ScalePlan
         var unavailable = new StopRule(state).AllUnavailable.Select(one => one.Instance.Unit).ToHashSet(StringComparer.Ordinal);
         var instances = state.Jobs.Values.Where(job => UnitName.Template(job.Name) == template).Select(Describe);
         bool hasTemplate = state.Jobs.ContainsKey(template) || request.Files.Any(file => file.Name == template);
-        string[] withData = [.. heirs ?? [], .. FormerInstances.Of(template, state)];
+        string[] withData = [.. heirs ?? [], .. FindFormer(template, state)];
         var plan = For(template, request.Count!.Value, [.. instances], hasTemplate, withData);
         var surplus = plan.Steps.Where(step => step.Action == StepAction.Destroy).Select(step => state.Jobs[step.Unit]);
         if (request.Count > 0 && surplus.FirstOrDefault(job => HoldsDeploymentBack(job, state)) is { } sick)
@@ -116,4 +120,25 @@ public static class ScalePlan
         bool isUp = state.StateOf(job, job.TargetMachine)?.State.Activity.IsUp() == true;
         return isTested && isUp && !Readiness.IsPresumedHealthy(state, new(job.Name));
     }
+
+    /// <summary>Returns the destroyed instances that have left data: the newest data first, and then the low numbers.</summary>
+    private static string[] FindFormer(string template, ClusterState state)
+    {
+        DataUse[] uses =
+        [
+            .. from record in state.Data.Records
+               from use in record.Uses
+               where UnitName.Template(use.Unit) == template && !state.Jobs.ContainsKey(use.Unit) && NeedsNumber(record, use)
+               select use,
+        ];
+        var last = uses.Select(use => use.Time).DefaultIfEmpty().Max();
+        return [.. uses.OrderBy(AgeOf).ThenBy(use => InstanceNumber.Of(use.Unit)).Select(use => use.Unit).Distinct()];
+
+        // A use is still placed until the engine has seen that its unit is gone.
+        long AgeOf(DataUse use) => use.IsPlaced ? -1 : (long)((last - use.Time) / _oneCommand);
+    }
+
+    /// <summary>An instance that is not sticky needs its number only if the name of its data has it.</summary>
+    private static bool NeedsNumber(DataRecord record, DataUse use) => use.Standing != DataStanding.Older
+        && (use.Role != DataRole.NonOwner || record.Name.Contains(UnitName.Instance(use.Unit), StringComparison.Ordinal));
 }

@@ -77,7 +77,7 @@ internal sealed class DeployRequests(OperationContext context)
     {
         if (app is not null)
         {
-            await new Evictor(context).EvictAsync(judgement.Evicted, app, snapshot, cancel);
+            await new PreviewRequests(context).EvictAsync(judgement.Evicted, app, snapshot, cancel);
         }
 
         var (_, planner, deployment, preview) = judgement;

@@ -33,14 +33,14 @@ internal sealed class DeploymentJudge(OperationContext context, DeployRequest re
         var verdict = request.Secret is null
             ? await new UnitAdmission(context).JudgeAsync(planner.Scope.Proposal, cancel)
             : await context.SecretCheck.JudgeStoredAsync(planner.Secrets, snapshot, cancel);
-        verdict = verdict.And(new() { Notes = new Evictor(context).DescribePlanned(evicted, snapshot) });
+        verdict = verdict.And(new() { Notes = new PreviewRequests(context).DescribePlanned(evicted, snapshot) });
         var deployment = planner.Plan(verdict, now, context.Requester.Name);
         if (request.Secret is not null)
         {
             return new(evicted, planner, deployment, Preview: null);
         }
 
-        var preview = PreviewRules.Plan(request, planner.Scope, planner.Snapshot, now);
+        var preview = PreviewRules.Renew(request, planner.Scope, planner.Snapshot, now);
         if (PreviewRules.Describe(snapshot.FindPreview(request.App), preview) is { } remark)
         {
             remark = request.IsDryRun ? $"Without --dry-run: {remark}" : remark;
@@ -69,9 +69,9 @@ internal sealed class DeploymentJudge(OperationContext context, DeployRequest re
     /// <summary>Returns the units of the application that would get no machine in this cluster, or throws its refusal.</summary>
     private string[] FindUnplaced(RegistrySnapshot snapshot)
     {
-        var trial = new DeploymentPlanner(request, given, secrets: [], snapshot);
-        var proposal = trial.Scope.Proposal;
-        trial.Plan(UnitAdmission.JudgeWithAdvice(proposal), context.Time.GetUtcNow(), by: null);
+        var planner = new DeploymentPlanner(request, given, secrets: [], snapshot);
+        var proposal = planner.Scope.Proposal;
+        planner.Plan(UnitAdmission.JudgeWithAdvice(proposal), context.Time.GetUtcNow(), by: null);
         var placed = Forecast.Settle(ClusterState.Of(snapshot) with { Jobs = proposal.UnitsAfter });
         return [.. placed.Jobs.Values.Where(job => job.App == request.App && LacksMachine(job)).Select(job => job.Name)];
     }

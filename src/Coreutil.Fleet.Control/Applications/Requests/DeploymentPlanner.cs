@@ -34,7 +34,7 @@ internal sealed class DeploymentPlanner
 
         // Files that make no sense now may do so after the application's present deployment, so they wait for that too.
         string? app = _scope is null ? request.App : _scope.App;
-        var preview = PreviewRules.Foresee(request, app, snapshot);
+        var preview = PreviewRules.AsRequested(request, app, snapshot);
         var proposal = (_scope?.Proposal ?? new(snapshot, [])) with
         {
             Preview = preview,
@@ -77,8 +77,8 @@ internal sealed class DeploymentPlanner
         bool needsOperations = Secrets.Length > 1 || _request.App is not null || Scope.Removals.Length > 0;
         ThrowIfRefused(needsOperations && !OperationRules.HasOperations(Snapshot) ? OperationRules.NoEngine : null, ErrorCode.TooOld);
         var overrides = FindOverrides();
-        KeptRuns = _undone is null ? [.. AdoptedRuns.Find(Scope, Snapshot)] : [];
-        overrides.Remarks.AddRange(KeptRuns.Select(AdoptedRuns.Describe));
+        KeptRuns = _undone is null ? [.. JobRuns.FindAdopted(Scope, Snapshot)] : [];
+        overrides.Remarks.AddRange(KeptRuns.Select(JobRuns.Describe));
         overrides.Remarks.AddRange(Scope.LaterPreviews.Select(app => $"The preview {app} follows in a deployment of its own."));
         Snapshot = Snapshot with { Jobs = Snapshot.Jobs.SetItems(KeptRuns.ToDictionary(job => job.Name)) };
         var files = Scope.Files.ExceptBy(overrides.Kept, file => file.Key).ToDictionary();
@@ -120,7 +120,7 @@ internal sealed class DeploymentPlanner
         var overrides = new StepOverrides
         {
             Removed = [.. Scope.Removals.Select(removal => removal.Unit)],
-            Runs = PrunedRuns.Find(Scope.Files, Scope.App, Snapshot),
+            Runs = JobRuns.FindPruned(Scope.Files, Scope.App, Snapshot),
             Renamed = Scope.Proposal.Renamed,
         };
 

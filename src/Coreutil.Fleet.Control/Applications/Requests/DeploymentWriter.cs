@@ -65,9 +65,9 @@ internal sealed class DeploymentWriter(OperationContext context)
                 return null;
             }
 
-            var app = isNew ? AppIntents.Begin(name, found, snapshot) : found ?? AppRecord.Create(name);
+            var app = isNew ? AppRecords.Begin(name, found, snapshot) : found ?? AppRecord.Create(name);
             plan = plan with { AppId = app.Id, AppRevision = revision + 1 };
-            return AppIntents.Add(app, plan, snapshot) with { Shares = planner.Scope.Proposal.Shares, Revision = revision + 1 };
+            return AppRecords.AddIntent(app, plan, snapshot) with { Shares = planner.Scope.Proposal.Shares, Revision = revision + 1 };
         }
     }
 

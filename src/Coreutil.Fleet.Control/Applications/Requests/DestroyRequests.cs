@@ -17,7 +17,7 @@ internal sealed class DestroyRequests(OperationContext context)
     {
         if (snapshot.FindPreview(app) is { IsActive: false } preview)
         {
-            return PreviewRecords.EndOf(preview);
+            return PreviewRequests.EndOf(preview);
         }
 
         bool isEnding = snapshot.Apps.GetValueOrDefault(app ?? "")?.State == AppState.Ending;
@@ -31,7 +31,7 @@ internal sealed class DestroyRequests(OperationContext context)
         var app = snapshot.Apps.Values.FirstOrDefault(one => one.Id == id && one.Name.Length > 0);
         if ((snapshot.Previews.GetValueOrDefault(id) ?? snapshot.FindPreview(app?.Name)) is { } preview)
         {
-            return await new PreviewRecords(context).EndAsync(preview, snapshot, cancel);
+            return await new PreviewRequests(context).EndAsync(preview, snapshot, cancel);
         }
 
         if (app is { State: AppState.Live })

@@ -5,10 +5,12 @@ using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Data.Rules;
 
-/// <summary>The new file of a strict service names all its data. That of another sticky service gets a note.</summary>
+/// <summary>A strict service leaves no data behind, by a new file or a new instance. Another sticky service gets a note.</summary>
 internal sealed class LeftDataRule : IAdmissionRule
 {
-    public IEnumerable<Violation> Find(Outcome outcome)
+    public IEnumerable<Violation> Find(Outcome outcome) => FindLeftBySibling(outcome).Concat(FindUnnamed(outcome));
+
+    private static IEnumerable<Violation> FindUnnamed(Outcome outcome)
     {
         var before = outcome.Proposal.Before;
         foreach (var job in outcome.Changed.Where(job => Outcome.CanRun(job) && !job.IsGlobal))
@@ -32,6 +34,32 @@ internal sealed class LeftDataRule : IAdmissionRule
                 yield return Describe(job, left, fresh) with { Weight = WeightOf(job, present, outcome.Proposal) };
             }
         }
+    }
+
+    /// <summary>A new instance names the data of one that is stopped or gone, but the scheduler keeps their copies apart.</summary>
+    private static IEnumerable<Violation> FindLeftBySibling(Outcome outcome)
+    {
+        foreach (var job in outcome.Changed.Where(job => Outcome.CanRun(job) && WriterRule.IsWriter(job)))
+        {
+            foreach (var claim in DataClaim.DataOf(job).Where(claim => !outcome.HasUsed(job, claim)))
+            {
+                var siblings = outcome.UsesOf(claim).Select(use => use.Unit).Where(unit => DataView.AreSiblings(job.Name, unit)).ToList();
+                if (siblings is [var sibling, ..] && !siblings.Exists(IsLaunched))
+                {
+                    string text = $"{job.Name} starts empty on any machine where {sibling} has not run, because each instance has "
+                        + $"its own copy of {claim}";
+                    yield return new(claim.Place, text, job.Name)
+                    {
+                        Weight = job.Requirements.IsStrict && !IsLoaded(job.Name) ? Weight.UnlessAbandoned : Weight.Note,
+                        Advice = $"for that data, start {sibling} instead",
+                    };
+                }
+            }
+        }
+
+        bool IsLoaded(string unit) => outcome.Proposal.Before.Jobs.GetValueOrDefault(unit) is { TargetState: not TargetState.Inactive };
+
+        bool IsLaunched(string unit) => outcome.Units.GetValueOrDefault(unit) is { TargetState: TargetState.Launched };
     }
 
     private static bool IsOwned(DataRecord record, string unit) => record.Kind != DataKind.Unit

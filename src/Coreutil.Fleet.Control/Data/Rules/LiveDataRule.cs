@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Jobs;
@@ -11,11 +10,11 @@ using Coreutil.Units.Files;
 namespace Coreutil.Fleet.Data.Rules;
 
 /// <summary><c>fleetctl run</c> starts no second copy of a service on its live data. Another command, such as a dump, may use it.</summary>
-internal sealed partial class LiveDataRule : IAdmissionRule
+internal sealed class LiveDataRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
-        foreach (var run in outcome.Changed.Where(job => job.Application.IsJob && MarkOfRun().IsMatch(job.Name)))
+        foreach (var run in outcome.Changed.Where(job => job.Application.IsJob && RunMark.OriginOf(job.Name) is not null))
         {
             foreach (var claim in DataClaim.Of(run).Where(claim => claim.Data is { IsLasting: true }))
             {
@@ -57,7 +56,7 @@ internal sealed partial class LiveDataRule : IAdmissionRule
     private static bool IsCopy(Job run, Job service, RegistrySnapshot snapshot)
     {
         // db-run-1a2b3c4d.service is a run of db.service. The service may have another name than that file has now.
-        string origin = MarkOfRun().Replace(run.Name, "");
+        string origin = RunMark.OriginOf(run.Name)!;
         var renames = AppRecords.Find(service.App, snapshot)?.Renames ?? [];
         var steps = snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps);
         bool wasRenamedFromOrigin = renames.Any(rename => (rename.From, rename.To) == (origin, service.Name))
@@ -74,8 +73,4 @@ internal sealed partial class LiveDataRule : IAdmissionRule
         select option.Value;
 
     private static UnitFile FileOf(Job job) => new(UnitText.Read(job.Unit.Text));
-
-    /// <summary>Matches what the fleetctl of each release adds to the name of a run.</summary>
-    [GeneratedRegex("-run-[0-9a-f]{8}(?=[@.])")]
-    private static partial Regex MarkOfRun();
 }

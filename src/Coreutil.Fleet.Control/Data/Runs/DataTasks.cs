@@ -95,7 +95,7 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
 
         // A unit that only reads a path of the machine does not make it fleet's.
         bool HasCopy(DataPlace place) => state.Data.Overlapping(place).SelectMany(record => record.Uses)
-            .Any(use => use.Machine == run.To && (use.Role != DataRole.Guest || place.Kind != DataKind.Path));
+            .Any(use => use.Machine == run.To && (use.Role != DataRole.NonOwner || place.Kind != DataKind.Path));
     }
 
     private DataTask ForWriting(DataTask task, DataRequest request, BackupRecord record)

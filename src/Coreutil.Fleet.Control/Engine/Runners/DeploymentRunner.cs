@@ -136,7 +136,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
         RolloutAction action, Deployment deployment, ClusterState state, CancellationToken cancel) => action switch
         {
             RolloutAction.Advance advance => AdvanceAsync(deployment, advance.Progress, state, cancel),
-            RolloutAction.Withdraw job => WithdrawAsync(job, cancel),
+            RolloutAction.CancelJob job => CancelJobAsync(job, cancel),
             RolloutAction.Change change => ChangeVersionsAsync(change, deployment, state, cancel),
             RolloutAction.ChangeExtra change => ChangeExtraAsync(change, cancel),
             RolloutAction.SetTarget change => SetTargetAsync(change, cancel),
@@ -209,7 +209,7 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
     }
 
     /// <summary>The mark and a machine's claim swap the same key, so exactly one of them wins.</summary>
-    private async Task<ulong> WithdrawAsync(RolloutAction.Withdraw job, CancellationToken cancel)
+    private async Task<ulong> CancelJobAsync(RolloutAction.CancelJob job, CancellationToken cancel)
     {
         string hash = job.OnceHash;
         await registry.ChangeRunsAsync(job.Unit, found => found.RunOf(hash) is null ? found with { Withdrawn = hash } : found, cancel);

@@ -103,7 +103,7 @@ public sealed class PreviewLoop(
         bool hasExpired = preview.IsActive && deadlines.Confirms(preview) && !HasWrongClock();
         if (hasExpired && PreviewRules.IsDue(preview, snapshot, now))
         {
-            await new PreviewRecords(Context).BeginEndAsync(preview, cancel);
+            await new PreviewRequests(Context).BeginEndAsync(preview, cancel);
             record(new(now, Unit: "", Machine: "", $"destroy --app {preview.App}", By: "expiry"));
             return;
         }

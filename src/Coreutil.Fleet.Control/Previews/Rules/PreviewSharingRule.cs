@@ -18,33 +18,33 @@ internal sealed class PreviewSharingRule : IAdmissionRule
             return [];
         }
 
-        var all = outcome.Units.Values.Where(job => !job.IsExtra).ToLookup(IsGuest);
-        var changed = outcome.Changed.ToLookup(IsGuest);
-        var ofGuests = SharedThings.Find([.. changed[true]], [.. all[false]]).Concat(changed[true].SelectMany(FindLeftData));
-        var ofOwners = SharedThings.Find([.. all[true], .. FindComingGuests(proposal)], [.. changed[false]]);
+        var all = outcome.Units.Values.Where(job => !job.IsExtra).ToLookup(IsBorrower);
+        var changed = outcome.Changed.ToLookup(IsBorrower);
+        var ofBorrowers = SharedThings.Find([.. changed[true]], [.. all[false]]).Concat(changed[true].SelectMany(FindLeftData));
+        var ofOwners = SharedThings.Find([.. all[true], .. FindComingBorrowers(proposal)], [.. changed[false]]);
         var harmful = Unstated(ofOwners).Where(one => one.Harm is not null);
-        return JudgeGuests(Unstated(ofGuests), proposal).Concat(harmful.Select(one => JudgeOwner(one, proposal)));
+        return JudgeBorrowers(Unstated(ofBorrowers), proposal).Concat(harmful.Select(one => JudgeOwner(one, proposal)));
 
-        bool IsGuest(Job job) => proposal.FindPreviewOf(job) is not null;
+        bool IsBorrower(Job job) => proposal.FindPreviewOf(job) is not null;
 
         // The record stands for the units that are gone.
-        IEnumerable<Sharing> FindLeftData(Job guest) =>
-            from left in outcome.FindLeftData(guest)
+        IEnumerable<Sharing> FindLeftData(Job borrower) =>
+            from left in outcome.FindLeftData(borrower)
             let owner = new Job { Name = left.Record.Uses[^1].Unit, Unit = new("", ""), TargetState = TargetState.Inactive }
             let risk = "it can change the files that are left there"
-            select SharedDirectories.Describe(guest, owner with { App = left.Record.Owner }, left.Record.Place, risk);
+            select SharedDirectories.Describe(borrower, owner with { App = left.Record.Owner }, left.Record.Place, risk);
 
         Sharing[] Unstated(IEnumerable<Sharing> things) =>
         [
             .. things
-                .Where(one => proposal.FindPreviewOf(one.Guest)!.Shares?.Contains(one.Name) != true)
+                .Where(one => proposal.FindPreviewOf(one.Borrower)!.Shares?.Contains(one.Name) != true)
                 .OrderBy(one => one.Harm is null)
-                .DistinctBy(one => (one.Guest.App, one.Kind, one.Name, one.Harm is null ? "" : one.Risk)),
+                .DistinctBy(one => (one.Borrower.App, one.Kind, one.Name, one.Harm is null ? "" : one.Risk)),
         ];
     }
 
     /// <summary>Returns the units as the running deployments of other previews will make them. Those were admitted earlier.</summary>
-    private static IEnumerable<Job> FindComingGuests(Proposal proposal) =>
+    private static IEnumerable<Job> FindComingBorrowers(Proposal proposal) =>
         from deployment in proposal.Before.OpenDeployments
         let app = deployment.Plan.App
         where !deployment.IsRestoring && app != proposal.App && proposal.Before.FindPreview(app) is not null
@@ -54,7 +54,7 @@ internal sealed class PreviewSharingRule : IAdmissionRule
         select Job.Planned(step.Unit, file, step.Target) with { App = app };
 
     /// <summary>The stored files of a preview go on with what they share. A changed file brings other code, so it must state all.</summary>
-    private static IEnumerable<Violation> JudgeGuests(Sharing[] unstated, Proposal proposal)
+    private static IEnumerable<Violation> JudgeBorrowers(Sharing[] unstated, Proposal proposal)
     {
         bool bringsFiles = proposal is { IsDeployment: true, IsRollback: false }
             && proposal.Changed.Any(job => proposal.Before.Jobs.GetValueOrDefault(job.Name)?.Unit != job.Unit);
@@ -66,7 +66,7 @@ internal sealed class PreviewSharingRule : IAdmissionRule
         return
             from one in unstated
             let text = $"{one}: give the preview its own, or deploy it with {Sharing.OptionFor(one)}"
-            select new Violation(KeyOf(one), text, one.Guest.Name) { Weight = Weight.IfNewUnlessRollback };
+            select new Violation(KeyOf(one), text, one.Borrower.Name) { Weight = Weight.IfNewUnlessRollback };
     }
 
     /// <summary>
@@ -75,11 +75,11 @@ internal sealed class PreviewSharingRule : IAdmissionRule
     /// </summary>
     private static Violation JudgeOwner(Sharing sharing, Proposal proposal)
     {
-        string app = proposal.FindPreviewOf(sharing.Guest)!.App;
+        string app = proposal.FindPreviewOf(sharing.Borrower)!.App;
         string text = $"{sharing}: change the preview, or run {Hint.ForApp(app, "destroy")}";
         bool isOfUpstream = !proposal.IsDeployment && sharing.Owner.Application.Used is null;
         return new(KeyOf(sharing), text, sharing.Owner.Name) { Weight = isOfUpstream ? Weight.Note : Weight.IfNew };
     }
 
-    private static string KeyOf(Sharing one) => $"{one.Guest.App} {one.Name} {one.Risk}";
+    private static string KeyOf(Sharing one) => $"{one.Borrower.App} {one.Name} {one.Risk}";
 }

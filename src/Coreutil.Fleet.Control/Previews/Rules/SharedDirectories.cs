@@ -12,29 +12,29 @@ internal static class SharedDirectories
     private static readonly (string Setting, string Root)[] _settings =
         [(Runtime, "/run"), ("CacheDirectory", "/var/cache"), ("LogsDirectory", "/var/log"), ("ConfigurationDirectory", "/etc")];
 
-    public static IEnumerable<Sharing> Find(Job[] guests, Job[] owners)
+    public static IEnumerable<Sharing> Find(Job[] borrowers, Job[] owners)
     {
-        Use[] named = [.. guests.SelectMany(UsesOf)];
+        Use[] named = [.. borrowers.SelectMany(UsesOf)];
         var written = (named.Length == 0 ? [] : owners).SelectMany(UsesOf).Where(use => use.IsWritten).ToLookup(use => use.Place.Root);
         return
-            from guest in named
-            from owner in written[guest.Place.Root]
-            where guest.Place.Overlaps(owner.Place) && (guest.IsOwnDirectory || owner.IsOwnDirectory)
-            select Describe(guest, owner);
+            from borrower in named
+            from owner in written[borrower.Place.Root]
+            where borrower.Place.Overlaps(owner.Place) && (borrower.IsOwnDirectory || owner.IsOwnDirectory)
+            select Describe(borrower, owner);
     }
 
-    public static Sharing Describe(Job guest, Job owner, DataPlace place, string risk) =>
-        new(guest, owner, place.Kind == DataKind.Volume ? "volume" : "directory", place.HostPath ?? place.Name, risk);
+    public static Sharing Describe(Job borrower, Job owner, DataPlace place, string risk) =>
+        new(borrower, owner, place.Kind == DataKind.Volume ? "volume" : "directory", place.HostPath ?? place.Name, risk);
 
-    private static Sharing Describe(Use guest, Use owner)
+    private static Sharing Describe(Use borrower, Use owner)
     {
-        if (guest.IsDeletedAtStop && owner.Place.Parents.Prepend(owner.Place).Contains(guest.Place))
+        if (borrower.IsDeletedAtStop && owner.Place.Parents.Prepend(owner.Place).Contains(borrower.Place))
         {
-            var deleting = Describe(guest.Job, owner.Job, owner.Place, "each of its stops deletes the files there");
+            var deleting = Describe(borrower.Job, owner.Job, owner.Place, "each of its stops deletes the files there");
             return deleting with { Harm = Harm.DeletesFiles };
         }
 
-        return Describe(guest.Job, owner.Job, owner.Place, $"it can {(guest.IsWritten ? "change" : "read")} the files there");
+        return Describe(borrower.Job, owner.Job, owner.Place, $"it can {(borrower.IsWritten ? "change" : "read")} the files there");
     }
 
     private static IEnumerable<Use> UsesOf(Job job)

@@ -8,7 +8,7 @@ namespace Coreutil.Fleet.Previews.Rules;
 /// <param name="Kind">A host, service, secret or directory.</param>
 /// <param name="Name">The word with which <c>--share</c> states that it is meant.</param>
 /// <param name="Risk">Continues "so".</param>
-internal sealed record Sharing(Job Guest, Job Owner, string Kind, string Name, string Risk)
+internal sealed record Sharing(Job Borrower, Job Owner, string Kind, string Name, string Risk)
 {
     /// <summary>Null if the preview only could do harm.</summary>
     public Harm? Harm { get; init; }
@@ -18,7 +18,7 @@ internal sealed record Sharing(Job Guest, Job Owner, string Kind, string Name, s
     {
         string list = string.Concat(things.Select(one => $"\n  {one}"));
         string text = $"{heading}:{list}\nGive it its own, or add {OptionFor(things)} for what is meant";
-        return new(Key: "", text, things[0].Guest.Name) { Weight = Weight.Always };
+        return new(Key: "", text, things[0].Borrower.Name) { Weight = Weight.Always };
     }
 
     public static string OptionFor(params Sharing[] things) =>
@@ -27,7 +27,7 @@ internal sealed record Sharing(Job Guest, Job Owner, string Kind, string Name, s
     public override string ToString()
     {
         string owner = Owner.App is { } app ? $"the permanent application {app}" : $"the permanent unit {Owner.Service}";
-        return $"{Guest.Service} shares the {Kind} {Name} with {owner}, so {Risk}";
+        return $"{Borrower.Service} shares the {Kind} {Name} with {owner}, so {Risk}";
     }
 }
 

@@ -21,8 +21,8 @@ internal sealed class DrainRequests(OperationContext context)
     public async Task<MoveReport> PlanAsync(string[] machineIds, int most, StopLimits limits, CancellationToken cancel)
     {
         var snapshot = await context.ReadAsync(cancel);
-        var evicted = Evictor.FindInWayOfDrain(machineIds, limits, snapshot);
-        string[] notes = new Evictor(context).DescribePlanned(evicted, snapshot);
+        var evicted = PreviewRequests.FindInWayOfDrain(machineIds, limits, snapshot);
+        string[] notes = new PreviewRequests(context).DescribePlanned(evicted, snapshot);
         snapshot = PreviewEvictions.Without(snapshot, [.. evicted.Select(one => one.Preview)]);
         string[]? outages = await new Forecasts(context).WarnOfShutdownAsync(machineIds, isDryRun: true, snapshot, cancel);
         var report = MoveReports.OfDrain(ClusterState.Of(snapshot), machineIds, most, limits);
@@ -86,8 +86,8 @@ internal sealed class DrainRequests(OperationContext context)
             return new(MoveStatus.IdOfDrain(ids), OperationKind.Drain, OperationPhase.Done, [.. steps]);
         }
 
-        var evicted = Evictor.FindInWayOfDrain(ids, request.Limits, snapshot);
-        await new Evictor(context).EvictAsync(evicted, app: null, snapshot, cancel);
+        var evicted = PreviewRequests.FindInWayOfDrain(ids, request.Limits, snapshot);
+        await new PreviewRequests(context).EvictAsync(evicted, app: null, snapshot, cancel);
         foreach (string id in ids)
         {
             await SetDrainAsync(id, new(request.Limits), cancel);

@@ -47,8 +47,8 @@ internal sealed class CommandLock(
     private Ticket? _own;
     private long _writtenAt;
 
-    // The place of the command's announcement, if it has one.
-    private ulong? _announcedPlace;
+    // The sequence number of the command's announcement, if it has one.
+    private ulong? _announcedSequence;
 
     // What the command has wanted on the last snapshot.
     private Intent? _intent;
@@ -84,7 +84,7 @@ internal sealed class CommandLock(
         {
             var snapshot = await read(cancel);
             _own ??= snapshot.Tickets.GetValueOrDefault(_id) is { } queued ? queued with { Attempt = null } : null;
-            _announcedPlace = snapshot.Tickets.GetValueOrDefault(TicketNames.Announcement(_id))?.Place;
+            _announcedSequence = snapshot.Tickets.GetValueOrDefault(Ticket.AnnouncementOf(_id))?.Sequence;
             await new CommandQueue(registry, read, time, requester).ThrowIfCancelledAsync(snapshot, cancel);
             var (change, blocker) = await HoldAsync(_ => JudgeAsync(snapshot), cancel);
             if (change.Intent.Needs.IsEmpty || await TryEnterAsync(change, blocker, snapshot, cancel))
@@ -120,7 +120,7 @@ internal sealed class CommandLock(
         }
 
         // Of two commands that see each other's attempts, the later one steps back.
-        bool goesFirst = blocker is null || _own?.Place < blocker.Ticket!.Place;
+        bool goesFirst = blocker is null || _own?.Sequence < blocker.Ticket!.Sequence;
         bool isAttempting = _own is { Attempt: not null } && _own.Reservation.Covers(intent.Needs);
         bool isFresh = time.GetElapsedTime(_writtenAt) < _ttl / 2;
         if (_own is null || goesFirst != isAttempting || !isFresh)
@@ -150,14 +150,14 @@ internal sealed class CommandLock(
 
     private async Task WriteAsync(Intent intent, string? attempt, CancellationToken cancel)
     {
-        _own = new(intent.Title, intent.Needs, requester.Name, attempt, _own?.Place ?? _announcedPlace ?? 0)
+        _own = new(intent.Title, intent.Needs, requester.Name, attempt, _own?.Sequence ?? _announcedSequence ?? 0)
         {
             Target = intent.Target,
             IsOfPreview = intent.IsOfPreview,
         };
         _writtenAt = time.GetTimestamp();
         ulong index = await RegistryCall.RunAsync(registry.SetTicketAsync(_id, _own, _ttl, isRenewal: false, cancel));
-        _own = _own.Place == 0 ? _own with { Place = index } : _own;
+        _own = _own.Sequence == 0 ? _own with { Sequence = index } : _own;
     }
 
     /// <summary>
@@ -225,7 +225,7 @@ internal sealed class CommandLock(
         using var limit = new CancellationTokenSource(_renewal, time);
         try
         {
-            await (_announcedPlace is null ? Task.CompletedTask : registry.RemoveTicketAsync(TicketNames.Announcement(_id), limit.Token));
+            await (_announcedSequence is null ? Task.CompletedTask : registry.RemoveTicketAsync(Ticket.AnnouncementOf(_id), limit.Token));
             await registry.RemoveTicketAsync(_id, limit.Token);
         }
         catch (Exception failure) when (failure is OperationCanceledException || ExpectedFailure.Is(failure))

@@ -38,7 +38,7 @@ public sealed class CommandQueue(
         ThrowIfRefused(WhyMalformed(target), ErrorCode.Invalid);
         string title = target.Kind == CommandKind.Destroy ? $"the removal of {target.App}" : TitleOfDeployment(target.App);
         var ticket = new Ticket(title, Reservation.None, requester.Name) { Target = target };
-        string name = TicketNames.Announcement(OwnId);
+        string name = Ticket.AnnouncementOf(OwnId);
         return RegistryCall.RunAsync(registry.SetTicketAsync(name, ticket, _announcementTtl, isRenewal: false, cancel));
     }
 
@@ -59,7 +59,7 @@ public sealed class CommandQueue(
 
     /// <summary>Returns null unless a later command has cancelled this one.</summary>
     public string? WhyCancelled(RegistrySnapshot snapshot) =>
-        requester.TicketId is { } id ? snapshot.Tickets.GetValueOrDefault(TicketNames.Cancellation(id))?.Title : null;
+        requester.TicketId is { } id ? snapshot.Tickets.GetValueOrDefault(Ticket.CancellationOf(id))?.Title : null;
 
     internal static string TitleOfDeployment(string? app) => $"a deployment of {(string.IsNullOrEmpty(app) ? "files" : app)}";
 
@@ -73,7 +73,7 @@ public sealed class CommandQueue(
         }
 
         bool WouldOvertake(IReadOnlyDictionary<string, Ticket> tickets, string id) =>
-            !tickets.ContainsKey(id) && tickets.GetValueOrDefault(TicketNames.Announcement(id))?.Target is { } target
+            !tickets.ContainsKey(id) && tickets.GetValueOrDefault(Ticket.AnnouncementOf(id))?.Target is { } target
             && FindEarlier(tickets).Any(earlier => earlier.Queued is null && earlier.CouldUndo(target));
     }
 
@@ -101,18 +101,18 @@ public sealed class CommandQueue(
     private static string? WhyMalformed(CommandTarget target) => target.Units.Contains(null) ? "units has null in it" : null;
 
     private Task RemoveAsync(string id, CancellationToken cancel) =>
-        RemoveAllAsync([id, TicketNames.Announcement(id), TicketNames.Cancellation(id)], cancel);
+        RemoveAllAsync([id, Ticket.AnnouncementOf(id), Ticket.CancellationOf(id)], cancel);
 
     private Task RemoveAllAsync(string[] names, CancellationToken cancel) =>
         Task.WhenAll(names.Select(name => registry.RemoveTicketAsync(name, cancel)));
 
     private IEnumerable<EarlierCommand> FindEarlier(IReadOnlyDictionary<string, Ticket> tickets)
     {
-        ulong place = TicketNames.FindPlace(tickets, requester.TicketId ?? "") ?? ulong.MaxValue;
+        ulong sequence = Ticket.FindSequence(tickets, requester.TicketId ?? "") ?? ulong.MaxValue;
         return
-            from id in tickets.Keys.Select(TicketNames.CommandOf).Distinct()
-            where TicketNames.FindPlace(tickets, id) < place
-            select new EarlierCommand(id, tickets.GetValueOrDefault(TicketNames.Announcement(id)), tickets.GetValueOrDefault(id));
+            from id in tickets.Keys.Select(Ticket.CommandOf).Distinct()
+            where Ticket.FindSequence(tickets, id) < sequence
+            select new EarlierCommand(id, tickets.GetValueOrDefault(Ticket.AnnouncementOf(id)), tickets.GetValueOrDefault(id));
     }
 
     private async Task<QueuedCommand[]> CancelEarlierAsync(Func<EarlierCommand, bool> isMeant, string reason, CancellationToken cancel)
@@ -122,13 +122,13 @@ public sealed class CommandQueue(
         foreach (var (id, announced, _) in earlier)
         {
             var ttl = announced is null ? _longestSilence : _announcementTtl;
-            await RegistryCall.RunAsync(registry.SetTicketAsync(TicketNames.Cancellation(id), cancellation, ttl, isRenewal: false, cancel));
+            await RegistryCall.RunAsync(registry.SetTicketAsync(Ticket.CancellationOf(id), cancellation, ttl, isRenewal: false, cancel));
         }
 
         foreach (var (id, _, _) in earlier)
         {
             await AwaitAttemptAsync(id, cancel);
-            await RegistryCall.RunAsync(() => RemoveAllAsync([id, TicketNames.Announcement(id)], cancel));
+            await RegistryCall.RunAsync(() => RemoveAllAsync([id, Ticket.AnnouncementOf(id)], cancel));
         }
 
         return [.. earlier.Where(one => one.Queued?.Attempt is null).Select(one => QueuedCommand.Of(one.Queued ?? one.Announced!))];

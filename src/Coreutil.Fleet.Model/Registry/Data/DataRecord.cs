@@ -100,7 +100,8 @@ public enum DataStanding
 public enum DataRole
 {
     /// <summary>A unit that is not sticky.</summary>
-    Guest,
+    [JsonStringEnumMemberName("Guest")]
+    NonOwner,
 
     /// <summary>A sticky unit that ends, such as a migration in a container.</summary>
     Command,

@@ -45,8 +45,10 @@ public readonly record struct Claim(string Resource, string Use = Reservation.Ex
 /// <summary>The record of a command that waits for its turn, or that is between its check and its write.</summary>
 /// <param name="Title">Names the command in a sentence.</param>
 /// <param name="Attempt">Set while the command checks and writes, with a new value each time. Null while it waits.</param>
-/// <param name="Place">The order of the queue: the store's index of the first write. That write itself has 0.</param>
-public sealed record Ticket(string Title, Reservation Reservation, string? By = null, string? Attempt = null, ulong Place = 0)
+/// <param name="Sequence">Orders the commands: the store's index of the first write. That write itself has 0.</param>
+public sealed record Ticket(
+    string Title, Reservation Reservation, string? By = null, string? Attempt = null,
+    [property: JsonPropertyName("place")] ulong Sequence = 0)
 {
     /// <summary>What a later command compares with its own target. Null if none cancels this command, and before 0.7.0.</summary>
     public CommandTarget? Target { get; init; }
@@ -58,22 +60,18 @@ public sealed record Ticket(string Title, Reservation Reservation, string? By = 
     /// <summary>The command waits for its turn. A ticket without claims is an announcement or a cancellation.</summary>
     [JsonIgnore]
     public bool IsWaiting => Attempt is null && !Reservation.IsEmpty;
-}
 
-/// <summary>The names of the further tickets of a command. No ID of a client has a dot.</summary>
-public static class TicketNames
-{
-    /// <summary>Notes when the command has begun. It claims nothing, so it can outlast a long build or the sleep of a laptop.</summary>
-    public static string Announcement(string command) => $"{command}.begun";
+    /// <summary>Names the ticket that has the sequence number. It claims nothing, so it can outlast a build or a laptop's sleep.</summary>
+    public static string AnnouncementOf(string command) => $"{command}.begun";
 
-    /// <summary>Its title says why the command must not go on.</summary>
-    public static string Cancellation(string command) => $"{command}.cancelled";
+    /// <summary>Names the ticket whose title says why the command must not go on. No ID of a client has a dot.</summary>
+    public static string CancellationOf(string command) => $"{command}.cancelled";
 
     public static string CommandOf(string name) => name.Split('.')[0];
 
-    /// <summary>Returns the <see cref="Ticket.Place"/> of a command, or null if it has no ticket yet.</summary>
-    public static ulong? FindPlace(IReadOnlyDictionary<string, Ticket> tickets, string command) =>
-        (tickets.GetValueOrDefault(Announcement(command)) ?? tickets.GetValueOrDefault(command))?.Place;
+    /// <summary>Returns the <see cref="Sequence"/> of a command, or null if it has no ticket yet.</summary>
+    public static ulong? FindSequence(IReadOnlyDictionary<string, Ticket> tickets, string command) =>
+        (tickets.GetValueOrDefault(AnnouncementOf(command)) ?? tickets.GetValueOrDefault(command))?.Sequence;
 }
 
 /// <summary>What a command changes.</summary>

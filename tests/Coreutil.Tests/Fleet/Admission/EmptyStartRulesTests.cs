@@ -29,7 +29,7 @@ public sealed class EmptyStartRulesTests
     [Theory]
     [InlineData("state:old", DataRole.Owner, DataStanding.BegunEmpty, "Sticky=true", Ruling.Noted)]
     [InlineData("state:old", DataRole.Owner, DataStanding.Older, "Sticky=true", Ruling.Accepted)]
-    [InlineData("state:old", DataRole.Guest, DataStanding.Current, "Sticky=true", Ruling.Accepted)]
+    [InlineData("state:old", DataRole.NonOwner, DataStanding.Current, "Sticky=true", Ruling.Accepted)]
     [InlineData("state:old", DataRole.Owner, DataStanding.Current, "", Ruling.Accepted)]
     [InlineData("unit:db.service", DataRole.Owner, DataStanding.Current, "Sticky=true", Ruling.Accepted)]
     public void A_unit_leaves_only_data_that_it_owns(string data, DataRole role, DataStanding standing, string demands, Ruling expected)

@@ -74,7 +74,7 @@ public sealed class PruningRulesTests
         var plan = prune.Plan with { Removals = [new(unit, "old", CanReturn: false)] };
         _cluster.Set(prune with { Plan = plan, PrunedRuns = prune.PrunedRuns.Add(unit, "{}") });
 
-        var runs = PrunedRuns.Find(new Dictionary<string, StoredUnit> { [unit] = new(hash, "") }, app: null, _cluster.Registry);
+        var runs = JobRuns.FindPruned(new Dictionary<string, StoredUnit> { [unit] = new(hash, "") }, app: null, _cluster.Registry);
 
         Assert.Equal(hasRuns, runs.ContainsKey(unit));
     }

@@ -316,7 +316,7 @@ public sealed class OperationStagesTests
     [InlineData("state:web", "web@1.service")]
     public void An_instance_that_is_not_sticky_returns_only_if_its_data_has_its_number(string data, string created)
     {
-        var use = new DataUse("m1", "web@5.service", DataStanding.Current, DataRole.Guest, _fleet.Now);
+        var use = new DataUse("m1", "web@5.service", DataStanding.Current, DataRole.NonOwner, _fleet.Now);
         _fleet.RecordUse(data, use);
 
         Assert.Equal(created, Plan(_scale).Pending[0].Unit);

@@ -44,7 +44,7 @@ public sealed class DataRecordingTests
     [Theory]
     [InlineData(DataRole.Command, DataRole.Command, "m2", DataStanding.Current, false)]
     [InlineData(DataRole.Owner, DataRole.Owner, "m2", DataStanding.Current, true)]
-    [InlineData(DataRole.Command, DataRole.Guest, "m2", DataStanding.Current, true)]
+    [InlineData(DataRole.Command, DataRole.NonOwner, "m2", DataStanding.Current, true)]
     [InlineData(DataRole.Command, DataRole.Owner, "m1", DataStanding.Current, true)]
     [InlineData(DataRole.Command, DataRole.Owner, "m2", DataStanding.Older, true)]
     public void A_destroyed_command_is_forgotten_only_if_another_use_stands_for_its_copy(
@@ -59,7 +59,7 @@ public sealed class DataRecordingTests
     [Fact]
     public void A_new_file_updates_the_use_of_a_placed_unit_but_not_its_application()
     {
-        _fleet.RecordUse("state:db", _owner with { Role = DataRole.Guest, IsPlaced = true, App = "shop" });
+        _fleet.RecordUse("state:db", _owner with { Role = DataRole.NonOwner, IsPlaced = true, App = "shop" });
         _fleet.Add("net", Text("net", "MachineOf=base.service"), on: "m2");
 
         _fleet.Add("old", Service("Sticky=strict\nMachineOf=net.service"), on: "m2");
@@ -118,7 +118,7 @@ public sealed class DataRecordingTests
     [InlineData("cache@2.service", "m2", false, DataStanding.Current)]
     public void A_cache_outdates_only_its_unused_copies_elsewhere(string unit, string machineId, bool isPlaced, DataStanding standing)
     {
-        _fleet.RecordUse("volume:pages", new DataUse(machineId, unit, DataStanding.Current, DataRole.Guest, default, isPlaced));
+        _fleet.RecordUse("volume:pages", new DataUse(machineId, unit, DataStanding.Current, DataRole.NonOwner, default, isPlaced));
 
         _fleet.Add("cache@1", Container("Volume=pages:/p", "Sticky=false"), on: "m1");
 

@@ -28,7 +28,7 @@ public sealed class DataViewTests
     [Theory]
     [InlineData("state:shop", DataRole.Owner, 1)]
     [InlineData("state:shop/a/db/b/c", DataRole.Owner, 1)]
-    [InlineData("state:shop", DataRole.Guest, 0)]
+    [InlineData("state:shop", DataRole.NonOwner, 0)]
     public void A_directory_around_or_inside_counts_if_a_sticky_unit_has_had_it(string data, DataRole role, int homes)
     {
         _fleet.RecordUse(data, new DataUse("m2", "other.service", DataStanding.Current, role, default));
@@ -37,9 +37,9 @@ public sealed class DataViewTests
     }
 
     [Theory]
-    [InlineData("db.service", DataRole.Guest, "Sticky=true", true)]
-    [InlineData("db.service", DataRole.Guest, "", false)]
-    [InlineData("other.service", DataRole.Guest, "Sticky=true", false)]
+    [InlineData("db.service", DataRole.NonOwner, "Sticky=true", true)]
+    [InlineData("db.service", DataRole.NonOwner, "", false)]
+    [InlineData("other.service", DataRole.NonOwner, "Sticky=true", false)]
     [InlineData("other.service", DataRole.Command, "", true)]
     public void Data_is_kept_if_its_user_was_or_has_become_sticky(string user, DataRole role, string demands, bool isKept)
     {
@@ -93,7 +93,7 @@ public sealed class DataViewTests
 
     [Theory]
     [InlineData(DataRole.Command, true)]
-    [InlineData(DataRole.Guest, false)]
+    [InlineData(DataRole.NonOwner, false)]
     public void Only_the_old_files_of_a_sticky_unit_spoil_an_empty_start(DataRole role, bool isSpoiled)
     {
         Record("db.service", "m2", role, DataStanding.Older);

@@ -94,8 +94,8 @@ public sealed class DataOutcomeTests
     [Theory]
     [InlineData("db.service", "m1", DataRole.Owner, DataStanding.BegunEmpty, DataStanding.Older)]
     [InlineData("other.service", "m1", DataRole.Owner, DataStanding.Current, DataStanding.Current)]
-    [InlineData("other.service", "m2", DataRole.Guest, DataStanding.Current, DataStanding.Older)]
-    [InlineData("other.service", "m3", DataRole.Guest, DataStanding.Older, DataStanding.Current)]
+    [InlineData("other.service", "m2", DataRole.NonOwner, DataStanding.Current, DataStanding.Older)]
+    [InlineData("other.service", "m3", DataRole.NonOwner, DataStanding.Older, DataStanding.Current)]
     [InlineData("other.service", "m3", DataRole.Owner, DataStanding.Older, DataStanding.Older)]
     public void The_switch_settles_all_copies_but_those_of_other_services(
         string unit, string machineId, DataRole role, DataStanding before, DataStanding after)

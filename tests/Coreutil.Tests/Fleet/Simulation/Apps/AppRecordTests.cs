@@ -130,8 +130,8 @@ public sealed class AppRecordTests : IDisposable
         var ticket = new Ticket("a deployment of a", Reservation.None) { Target = new("a") };
         var writing = RegistrySnapshot.Empty with { Tickets = RegistrySnapshot.Empty.Tickets.Add("id", ticket) };
 
-        Assert.NotNull(AppCleanup.Tidy(app, writing));
-        Assert.Null(AppCleanup.Tidy(app, RegistrySnapshot.Empty));
+        Assert.NotNull(AppResults.Tidy(app, writing));
+        Assert.Null(AppResults.Tidy(app, RegistrySnapshot.Empty));
     }
 
     [Fact]
@@ -183,9 +183,9 @@ public sealed class AppRecordTests : IDisposable
         cluster.RecordResults();
 
         Assert.Equal((true, false), (AppRecords.MayForget(done, cluster.Registry), AppRecords.MayForget(halted, cluster.Registry)));
-        Assert.Equal([halted.Number], AppCleanup.Tidy(cluster.Registry.Apps[""], cluster.Registry)!.Halted);
+        Assert.Equal([halted.Number], AppResults.Tidy(cluster.Registry.Apps[""], cluster.Registry)!.Halted);
         cluster.Set(job with { Unit = SketchedCluster.Unit("web", Text("v1")).Unit });
-        Assert.Empty(AppCleanup.Tidy(cluster.Registry.Apps[""], cluster.Registry)!.Halted);
+        Assert.Empty(AppResults.Tidy(cluster.Registry.Apps[""], cluster.Registry)!.Halted);
     }
 
     /// <summary>Releases another unit of the application a, until the history has nothing else.</summary>

@@ -101,7 +101,7 @@ public sealed class CommandOrderTests : IDisposable
         _fleet.Store.Writing = (written, _) =>
         {
             bool fallsAsleep = sleepers is [] && written.EndsWith(key, StringComparison.Ordinal);
-            sleepers = fallsAsleep ? [.. _fleet.Registry.Tickets.Keys.Select(TicketNames.CommandOf)] : sleepers;
+            sleepers = fallsAsleep ? [.. _fleet.Registry.Tickets.Keys.Select(Ticket.CommandOf)] : sleepers;
             return fallsAsleep || sleepers.Any(id => written.EndsWith(id, StringComparison.Ordinal)) ? _wake.Task : Task.CompletedTask;
         };
         var (exit, _) = _fleet.Begin(line);

@@ -4,7 +4,7 @@ using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Deployments;
+namespace Coreutil.Fleet.Applications.Planning;
 
 /// <summary>Decides how the engine removes an application that a user has destroyed, or a preview that has ended.</summary>
 public static class AppRemoval

@@ -3,19 +3,19 @@ using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Jobs.Routes;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Applications.Planning;
 
-/// <summary>
-/// Keeps the run of a job through an adoption. fleetctl gives the names in a file the application's prefix unless they are adopted, so
-/// the stored file can change although the user's has not. So can a file that <c>start</c> has stored with its <c>Instances=</c>, which a
-/// deployment drops. The record then gets both hashes, because a machine may have either file during the deployment and after its failure.
-/// </summary>
-internal static class AdoptedRuns
+/// <summary>Keeps a job from running again when its file returns after a prune, or changes only by an adoption.</summary>
+internal static class JobRuns
 {
-    /// <summary>Returns the stored jobs whose run also counts for their new file, each with its extended record.</summary>
-    public static IEnumerable<Job> Find(DeployScope scope, RegistrySnapshot snapshot)
+    /// <summary>
+    /// Returns the stored jobs whose run also counts for their new file. An adoption changes the prefix of the names in a file, and a
+    /// deployment drops its <c>Instances=</c>. The record then gets both hashes, because a machine may have either file for a while.
+    /// </summary>
+    public static IEnumerable<Job> FindAdopted(DeployScope scope, RegistrySnapshot snapshot)
     {
         foreach (var job in snapshot.Jobs.Values)
         {
@@ -43,6 +43,30 @@ internal static class AdoptedRuns
         }
 
         return job.Runs with { Hash = job.Application.OnceHash, Alias = hash };
+    }
+
+    /// <summary>Returns the stored runs of the units that the files would create. An application that has ended has none.</summary>
+    public static Dictionary<string, string> FindPruned(IReadOnlyDictionary<string, StoredUnit> files, string? app, RegistrySnapshot snapshot)
+    {
+        var records = AppRecords.Of(snapshot).Values.Where(one => one.Name != app || !AppRecords.HasEnded(one, snapshot));
+        var latest = records.SelectMany(one => one.PrunedRuns).OrderByDescending(run => run.Deployment).DistinctBy(run => run.Unit);
+        return latest.Where(ComesBack).ToDictionary(run => run.Unit, WithAlias);
+
+        // The runs of a job name its file themselves, without the versions of its secrets.
+        bool ComesBack(PrunedRun run) => !snapshot.Jobs.ContainsKey(run.Unit)
+            && files.TryGetValue(run.Unit, out var file)
+            && (file.Hash == run.File || UnitName.Suffix(run.Unit) == "service");
+
+        string WithAlias(PrunedRun run)
+        {
+            if (snapshot.FindFile(run.File) is not { } file)
+            {
+                return run.Runs;
+            }
+
+            var pruned = Job.Planned(run.Unit, file, TargetState.Inactive) with { Runs = OperationJson.ReadRuns(run.Runs) };
+            return Extend(pruned, files[run.Unit], app) is { } runs ? OperationJson.WriteRuns(runs) : run.Runs;
+        }
     }
 
     public static string Describe(Job job)
