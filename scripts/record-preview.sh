@@ -68,7 +68,7 @@ UNIT
 # A preview lasts for a year at most, so this moves the year of the stored deadline. All else is as the release wrote it.
 postpone_deadline() {
   local key stored
-  key=$(etcdctl ls /_coreos.com/fleet/x-previews)/object
+  key=/_coreos.com/fleet/x-apps/pr-1
   stored=$(etcdctl get "$key")
   etcdctl set "$key" "${stored/\"deadline\":\"20/\"deadline\":\"21}" | grep '"deadline":"21'
   until_true sh -c 'fleetctl apps --fields expires | grep ^21'

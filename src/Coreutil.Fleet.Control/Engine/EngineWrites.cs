@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Applications.Planning;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Migrations.History;
 using Coreutil.Fleet.Registry;

@@ -1,6 +1,5 @@
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Applications.Planning;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Coreutil.Core.Go;
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Admission.Rules;
-using Coreutil.Fleet.Data.Rules;
 using Coreutil.Fleet.Deployments.Ordering;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;

@@ -30,6 +30,12 @@ public static class AppResults
             own = AppRecords.AddIntent(own with { Id = ended.Plan.AppId ?? own.Id }, ended.Plan, snapshot);
         }
 
+        // A fleetd that has returned with 0.7.0 sees no preview, so its user may have meant --expire never.
+        if (ended.Plan is { AppId: null, Secret: null, IsOfPreview: false })
+        {
+            own = own with { Previews = Array.ConvertAll(own.Previews, preview => preview with { Deadline = null }) };
+        }
+
         own = ended.Progress.Phase == OperationPhase.Done ? AddSuccess(own, ended.Plan, snapshot) : AddFailure(own, ended, snapshot);
         return apps.SetItem(name, own with
         {

@@ -2,9 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
-using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 

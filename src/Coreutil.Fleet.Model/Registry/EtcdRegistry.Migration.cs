@@ -23,7 +23,7 @@ public sealed partial class EtcdRegistry
     {
         if (!snapshot.IsMigrated)
         {
-            await (MayMigrate(snapshot) ? BeginMigrationAsync(cancel) : Task.CompletedTask);
+            await (MayMigrate(snapshot) ? BeginMigrationAsync(snapshot, cancel) : Task.CompletedTask);
             return;
         }
 
@@ -70,10 +70,11 @@ public sealed partial class EtcdRegistry
     private async Task<bool> IsMigratedAsync(CancellationToken cancel) =>
         IsLive ? Snapshot.IsMigrated : await TryReadAsync(paths.RecordFormat, new(IsQuorum: true), cancel) == FormerRecords.Migrated;
 
-    private async Task BeginMigrationAsync(CancellationToken cancel)
+    private async Task BeginMigrationAsync(RegistrySnapshot snapshot, CancellationToken cancel)
     {
+        var ofUnits = snapshot.FormerUnits.IsEmpty ? [] : await keys.ListFilesAsync(paths.AllJobs, cancel);
         var lines =
-            from node in await keys.ListFilesAsync(paths.Tree, cancel)
+            from node in ofUnits.Concat(await keys.ListFilesAsync(paths.Previews, cancel))
             where FormerRecords.IsKey(RegistryTree.RelativeName(node.Key, paths.Root)!)
             select new JsonObject { ["key"] = node.Key, ["value"] = node.Value }.ToJsonString();
         await TryDeleteAsync(paths.SavedRecords, new(IsRecursive: true), cancel);

@@ -3,7 +3,6 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Applications.Planning;
-using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;

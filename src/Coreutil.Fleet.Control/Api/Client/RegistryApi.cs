@@ -6,7 +6,6 @@ using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Data.Requests;
 using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;

@@ -27,26 +27,34 @@ internal sealed class DestroyRequests(OperationContext context)
     /// <inheritdoc cref="IOperationsApi.EndAppAsync"/>
     public async Task<PreviewEnd> EndAsync(string id, CancellationToken cancel)
     {
-        var snapshot = await context.ReadAsync(cancel);
-        var app = snapshot.Apps.Values.FirstOrDefault(one => one.Id == id && one.Name.Length > 0);
-        if ((snapshot.Previews.GetValueOrDefault(id) ?? snapshot.FindPreview(app?.Name)) is { } preview)
+        // If another command has come between, the next attempt learns whether that has overtaken this one.
+        for (int attempt = 0; attempt < OperationContext.AbortAttempts; attempt++)
         {
-            return await new PreviewRequests(context).EndAsync(preview, snapshot, cancel);
-        }
-
-        if (app is { State: AppState.Live })
-        {
-            FleetApiException.ThrowIfRefused(snapshot.IsMigrated ? null : "first upgrade all machines", ErrorCode.TooOld);
-            await context.Queue.ThrowIfCancelledAsync(snapshot, cancel);
-            if (await RegistryCall.RunAsync(context.Registry.ChangeAppAsync(app.Name, End, cancel)) == 0)
+            var snapshot = await context.ReadAsync(cancel);
+            var app = snapshot.Apps.Values.FirstOrDefault(one => one.Id == id && one.Name.Length > 0);
+            if ((snapshot.Previews.GetValueOrDefault(id) ?? snapshot.FindPreview(app?.Name)) is { } preview)
             {
-                throw FleetApiException.Busy(new("another change of the application", Claims.Application(app.Name)));
+                return await new PreviewRequests(context).EndAsync(preview, snapshot, cancel);
             }
+
+            if (app is not { State: AppState.Live } || await TryBeginAsync(app, snapshot, cancel))
+            {
+                return new(IsRemoved: app is null or { State: AppState.Ended }, Warnings: []);
+            }
+
+            await context.PauseAsync(cancel);
         }
 
-        return new(IsRemoved: app is null or { State: AppState.Ended }, Warnings: []);
+        throw new FleetApiException("other commands keep changing the application: run this one again");
+    }
 
-        // If another command has come between, the next request learns whether that has overtaken this one.
+    private async Task<bool> TryBeginAsync(AppRecord app, RegistrySnapshot snapshot, CancellationToken cancel)
+    {
+        string? refusal = snapshot.IsMigrated ? null : "an engine of the previous release may lead: destroy the units one by one";
+        FleetApiException.ThrowIfRefused(refusal, ErrorCode.TooOld);
+        await context.Queue.ThrowIfCancelledAsync(snapshot, cancel);
+        return await RegistryCall.RunAsync(context.Registry.ChangeAppAsync(app.Name, End, cancel)) > 0;
+
         AppRecord? End(AppRecord? found) =>
             found?.Revision == app.Revision ? found with { State = AppState.Ending, Revision = app.Revision + 1 } : found;
     }

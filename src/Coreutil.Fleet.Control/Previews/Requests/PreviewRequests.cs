@@ -106,7 +106,7 @@ internal sealed class PreviewRequests(OperationContext context)
     }
 
     /// <summary>Destroys the units of a preview that is in the way. The record comes first, because it has the reason.</summary>
-    private Task StopAsync(Preview preview, Preview stopped, CancellationToken cancel)
+    private Task<Preview> StopAsync(Preview preview, Preview stopped, CancellationToken cancel)
     {
         return TakeTurnAsync(preview, DestroyUnitsAsync, cancel);
 

@@ -8,7 +8,6 @@ using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
-using Coreutil.Fleet.Previews.Requests;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;

@@ -1,7 +1,6 @@
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Previews.Expiry;
 using Coreutil.Fleet.Recovery;
-using Coreutil.Fleet.Registry;
 using Coreutil.Tests.Fleet.Simulation;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 using Coreutil.Tests.Fleet.Simulation.Apps;

@@ -150,6 +150,18 @@ public sealed class MigrationTests : IDisposable
     }
 
     [Fact]
+    public void A_deployment_through_a_returning_machine_suspends_the_deadline_that_it_cannot_see()
+    {
+        Install(ProgramVersion.Current);
+        var plan = new DeployPlan(_fleet.Now, DeployPace.Default, Steps: []) { App = "pr" };
+
+        _fleet.Do(cancel => _fleet.User.BeginDeploymentAsync(new(9, plan, DeployProgress.Start), files: [], cancel));
+        _fleet.Pass(10);
+
+        Assert.Null(_fleet.Registry.FindPreview("pr")!.Deadline);
+    }
+
+    [Fact]
     public void The_data_of_the_previous_release_gets_its_ID_and_its_owner()
     {
         foreach (var (key, value) in ListKeys().Where(key => key.Key.Has("/x-data/")))
