@@ -197,7 +197,8 @@ internal sealed class DataCheck
 
         bool IsSameData(ProgramStart start) => start.Tag.Data == unit.Tag.Data && InstanceOf(start.Unit) == InstanceOf(name);
 
-        static string? InstanceOf(string unit) => unit.Split('@').ElementAtOrDefault(1);
+        // A plain unit hands its data to the first instance.
+        static string InstanceOf(string unit) => unit.Split('@').ElementAtOrDefault(1) ?? "1.service";
     }
 
     private string? FindLoss(ProgramStart start, Step step)

@@ -14,18 +14,19 @@ internal sealed class DataOwnerRule : IAdmissionRule
         from job in outcome.Changed
         where outcome.Proposal.ChecksDataOf(job) && outcome.Proposal.FindPreviewOf(job) is null
         from left in outcome.FindLeftData(job)
-        where left.Record.Owner is not null || left.Record.Kind == DataKind.Volume
+        let isOfOtherApp = left.Record.Owner is not null && left.Record.Owner != job.App
+        where isOfOtherApp || (left.Record.Kind == DataKind.Volume && job.App is not null)
         select Describe(job, left.Claim, left.Record);
 
     private static Violation Describe(Job job, DataClaim claim, DataRecord record)
     {
         string key = $"{job.Name} {claim.Place}";
 
-        // The prefix of an application can give a volume the name that a unit without an application has used.
-        if (record.Owner is not { } app)
+        // The prefix of an application can give a volume the name that a destroyed unit has used for other data.
+        if (record.Owner is not { } app || app == job.App)
         {
-            string text = $"{job.Name}: {claim} has the data of the destroyed {record.Uses[0].Unit}, and the unit will use it";
-            return new(key, text) { Weight = Weight.Note };
+            string user = record.Uses.First(use => use.Unit.Length > 0).Unit;
+            return new(key, $"{job.Name}: {claim} has the data of the destroyed {user}, and the unit will use it") { Weight = Weight.Note };
         }
 
         string cause = $"{job.Name}: {claim} has the data of the application {app}";

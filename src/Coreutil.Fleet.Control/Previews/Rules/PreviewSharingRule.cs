@@ -30,6 +30,7 @@ internal sealed class PreviewSharingRule : IAdmissionRule
         // The record stands for the units that are gone.
         IEnumerable<Sharing> FindLeftData(Job borrower) =>
             from left in outcome.FindLeftData(borrower)
+            where left.Record.Owner != borrower.App
             let owner = new Job { Name = left.Record.Uses[^1].Unit, Unit = new("", ""), TargetState = TargetState.Inactive }
             let risk = "it can change the files that are left there"
             select SharedDirectories.Describe(borrower, owner with { App = left.Record.Owner }, left.Record.Place, risk);
