@@ -20,7 +20,8 @@ public static class Survey
         {
             Units = rows.Units.Any(unit => unit.State == UnitRow.Pending) ? WithReasons(rows.Units, snapshot) : rows.Units,
             Events = ClusterEvents.Recent(snapshot),
-            WaitingCommands = [.. snapshot.Tickets.Values.Where(one => one.IsWaiting).OrderBy(one => one.Sequence).Select(QueuedCommand.Of)],
+            WaitingCommands =
+                [.. snapshot.Tickets.Values.Where(one => one.IsWaiting).OrderBy(one => one.Sequence).Select(QueuedCommand.Of)],
             Routes = RouteRows.Of(snapshot),
             Ingresses = RouteRows.IngressesOf(snapshot),
         };

@@ -207,7 +207,7 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
 
     /// <summary>
     /// The first user owns the data. A permanent unit takes it over once the owner's units have left, unless it only serves them. A preview
-    /// never does, and loses its own data to any other user, because its end deletes that.
+    /// never does, and its end no longer deletes data that anything else has used.
     /// </summary>
     private void RecordOwner(Job job, DataPlace place)
     {
@@ -224,8 +224,8 @@ public sealed class DataRecording(ClusterState first, DateTimeOffset now)
         }
 
         bool hasOwnerLeft = !record.Uses.Any(use => use.IsPlaced && use.App == record.Owner);
-        bool takesOver = record.Preview is not null || (hasOwnerLeft && record.Uses.All(use => use.Role <= own.Role));
-        Set(place, takesOver ? record with { Owner = own.App, Preview = null } : record);
+        bool takesOver = hasOwnerLeft && record.Uses.All(use => use.Role <= own.Role);
+        Set(place, record with { Owner = takesOver ? own.App : record.Owner, Preview = null });
 
         bool IsOwn(DataUse use) => use.Unit == job.Name && use.IsPlaced;
     }

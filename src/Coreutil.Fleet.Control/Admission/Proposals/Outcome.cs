@@ -70,16 +70,6 @@ internal sealed class Outcome
     public IEnumerable<DataUse> UsesOf(DataClaim claim) =>
         claim.Data is null ? [] : Proposal.Before.Data.Overlapping(claim.Data).SelectMany(record => record.Uses);
 
-    /// <summary>Returns the data that is new to the unit, and that no other unit of its owner names any more.</summary>
-    public IEnumerable<(DataClaim Claim, DataRecord Record)> FindLeftData(Job job) =>
-        from claim in DataClaim.Of(job)
-        where claim.Data is not null && !HasUsed(job, claim)
-        from record in Proposal.Before.Data.Overlapping(claim.Data!)
-        where record.Uses.Any(use => use.Unit.Length > 0) && !FindSharing(job, claim).Any(use => use.Job.App == record.Owner)
-        let isOfOtherApp = record.Owner is not null && record.Owner != job.App
-        where isOfOtherApp || !record.Uses.Any(use => Proposal.Before.Jobs.ContainsKey(use.Unit))
-        select (claim, record);
-
     /// <summary>True if a unit of this name has had the data, so that its start only brings back an earlier state.</summary>
     public bool HasUsed(Job job, DataClaim claim) => UsesOf(claim).Any(use => use.Unit == PresentNameOf(job));
 

@@ -39,12 +39,12 @@ public sealed record Proposal(RegistrySnapshot Before, IReadOnlyCollection<Job> 
     internal ImmutableSortedDictionary<string, Job> UnitsAfter =>
         Before.Jobs.RemoveRange(Removed).SetItems(Changed.Select(job => KeyValuePair.Create(job.Name, job)));
 
+    /// <summary>False for a unit that is only submitted.</summary>
+    internal bool MayStart(Job job) => IsDeployment || job.TargetState != TargetState.Inactive;
+
     /// <summary>The commands of fleet 1.0 treat a unit with only its settings as they always did.</summary>
-    internal bool ChecksDataOf(Job job)
-    {
-        bool hasNewerSettings = job.Requirements.IsSticky || job.Application.Used is not null;
-        return IsDeployment || (hasNewerSettings && job.TargetState != TargetState.Inactive);
-    }
+    internal bool ChecksDataOf(Job job) =>
+        IsDeployment || (MayStart(job) && (job.Requirements.IsSticky || job.Application.Used is not null));
 
     /// <summary>Returns the preview that has the unit after the command, or null.</summary>
     internal Preview? FindPreviewOf(Job job) => App is not null && job.App == App ? Preview : Before.FindPreviewOf(job);

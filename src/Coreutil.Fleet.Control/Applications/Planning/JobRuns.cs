@@ -46,7 +46,8 @@ internal static class JobRuns
     }
 
     /// <summary>Returns the stored runs of the units that the files would create. An application that has ended has none.</summary>
-    public static Dictionary<string, string> FindPruned(IReadOnlyDictionary<string, StoredUnit> files, string? app, RegistrySnapshot snapshot)
+    public static Dictionary<string, string> FindPruned(
+        IReadOnlyDictionary<string, StoredUnit> files, string? app, RegistrySnapshot snapshot)
     {
         var records = AppRecords.Of(snapshot).Values.Where(one => one.Name != app || !AppRecords.HasEnded(one, snapshot));
         var latest = records.SelectMany(one => one.PrunedRuns).OrderByDescending(run => run.Deployment).DistinctBy(run => run.Unit);

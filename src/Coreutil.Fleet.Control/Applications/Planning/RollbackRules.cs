@@ -106,7 +106,7 @@ internal sealed class RollbackRules(Deployment undone, RegistrySnapshot snapshot
     }
 
     /// <summary>A rollback would bring back only a part of an application that is gone, without its deadline and its checks.</summary>
-    private string? WhyEnded()
+    public string? WhyEnded()
     {
         if (undone.Plan.App is not { } app)
         {

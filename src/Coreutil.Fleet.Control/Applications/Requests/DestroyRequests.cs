@@ -1,4 +1,5 @@
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Previews.Requests;
 using Coreutil.Fleet.Registry;
@@ -6,6 +7,7 @@ using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Requests;
 using Coreutil.Fleet.Reservations;
+using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Applications.Requests;
 
@@ -39,13 +41,26 @@ internal sealed class DestroyRequests(OperationContext context)
 
             if (app is not { State: AppState.Live } || await TryBeginAsync(app, snapshot, cancel))
             {
-                return new(IsRemoved: app is null or { State: AppState.Ended }, Warnings: []);
+                return new(IsRemoved: app is null or { State: AppState.Ended }, app is null ? [] : WarnOfAbsent(app, snapshot));
             }
 
             await context.PauseAsync(cancel);
         }
 
         throw new FleetApiException("other commands keep changing the application: run this one again");
+    }
+
+    /// <summary>Names the units whose machines have not learnt of the removal.</summary>
+    private static string[] WarnOfAbsent(AppRecord app, RegistrySnapshot snapshot)
+    {
+        var state = ClusterState.Of(snapshot);
+        var unreachable = snapshot.States.Where(one => !state.HasAgent(one.MachineId));
+        return
+        [
+            .. from one in unreachable
+               where app.Files.ContainsKey(one.UnitName) || app.Files.ContainsKey(Instance.ServiceOf(one.UnitName))
+               select $"{one.UnitName} may run until {DataTexts.Label(one.MachineId, state)} answers again",
+        ];
     }
 
     private async Task<bool> TryBeginAsync(AppRecord app, RegistrySnapshot snapshot, CancellationToken cancel)

@@ -36,7 +36,8 @@ internal sealed class RollbackRequests(OperationContext context)
         var plan = new RollbackPlan(undone, request.Units?.ToHashSet(), snapshot.Jobs.Keys.ToHashSet(), request.IsPruning);
         if (plan.IsEmpty)
         {
-            throw new FleetApiException(RollbackPlan.NothingGoesBack(number, plan.Remarks));
+            string? ended = new RollbackRules(undone, snapshot).WhyEnded();
+            throw new FleetApiException(ended ?? RollbackPlan.NothingGoesBack(number, plan.Remarks));
         }
 
         var deployment = await _deploys.DeployAsync(back with { Files = [.. plan.Files], Remove = [.. plan.Remove] }, cancel);

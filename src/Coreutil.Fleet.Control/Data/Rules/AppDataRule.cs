@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Scheduling;
 
 namespace Coreutil.Fleet.Data.Rules;
@@ -9,12 +10,14 @@ internal sealed class AppDataRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome)
     {
-        foreach (var job in outcome.Changed.Where(job => outcome.Proposal.ChecksDataOf(job)))
+        foreach (var job in outcome.Changed.Where(outcome.Proposal.MayStart))
         {
             foreach (var claim in DataClaim.Of(job))
             {
-                var foreign = outcome.FindSharing(job, claim).Where(use => use.Job.App != job.App).DistinctBy(use => use.Job.Service);
-                foreach (var (other, taken) in foreign)
+                // A unit of fleet 1.0 is kept only from the data of a strict unit, which that release did not have.
+                var foreign = outcome.FindSharing(job, claim).Where(use => use.Job.App != job.App)
+                    .Where(use => outcome.Proposal.ChecksDataOf(job) || (use.Job.Requirements.IsStrict && claim.IsStateDirectoryOrVolume));
+                foreach (var (other, taken) in foreign.DistinctBy(use => use.Job.Service))
                 {
                     var weight = job.App is null ? WeighOutsider(job, other, taken, outcome) : WeighMember(job, other, claim, outcome);
                     // A global unit, such as a shipper of logs, cannot say by MachineOf= that it shares on purpose.
@@ -22,7 +25,7 @@ internal sealed class AppDataRule : IAdmissionRule
                     if (weight is not null)
                     {
                         string key = $"{job.Name} {claim.Place} {other.App}";
-                        string text = Describe(job, other, claim);
+                        string text = Describe(job, other, claim, outcome);
                         yield return new(key, text, job.Name) { Weight = isHelper ? Weight.Note : weight.Value };
                     }
                 }
@@ -65,7 +68,7 @@ internal sealed class AppDataRule : IAdmissionRule
         return taken.IsDataOf(other) ? weight : Weight.Note;
     }
 
-    private static string Describe(Job job, Job other, DataClaim claim)
+    private static string Describe(Job job, Job other, DataClaim claim, Outcome outcome)
     {
         string owner = other.App is null ? other.Name : $"{other.Name} of the application {other.App}";
         string cause = $"{job.Name}: {claim} is in use by {owner}";
@@ -76,7 +79,9 @@ internal sealed class AppDataRule : IAdmissionRule
 
         if (job.App is not null)
         {
-            return $"{cause}: write @APP@ into it, as in {claim.Setting}={WithApp(claim)}";
+            return outcome.HasUsed(job, claim)
+                ? $"{cause}, which has taken that data over: first run {Hint.Of("destroy", other.Name)}"
+                : $"{cause}: write @APP@ into it, as in {claim.Setting}={WithApp(claim)}";
         }
 
         if (job.IsGlobal)
@@ -84,8 +89,8 @@ internal sealed class AppDataRule : IAdmissionRule
             return $"{cause}: if it only reads there, leave out StateDirectory=, or add :ro to the volume";
         }
 
-        string alternative = IsTwin(job.Name, other) ? "choose another one" : $"share it with MachineOf={other.Name}";
-        return $"{cause}: add --app {other.App}, or {alternative}";
+        string way = IsTwin(job.Name, other) ? $"add --app {other.App}" : $"share it with MachineOf={other.Name}";
+        return $"{cause}: {way}, or choose another one";
     }
 
     private static string WithApp(DataClaim claim) => claim.Setting switch

@@ -12,17 +12,28 @@ internal sealed class DataOwnerRule : IAdmissionRule
 {
     public IEnumerable<Violation> Find(Outcome outcome) =>
         from job in outcome.Changed
-        where outcome.Proposal.ChecksDataOf(job) && outcome.Proposal.FindPreviewOf(job) is null
-        from left in outcome.FindLeftData(job)
-        let isOfOtherApp = left.Record.Owner is not null && left.Record.Owner != job.App
-        where isOfOtherApp || (left.Record.Kind == DataKind.Volume && job.App is not null)
-        select Describe(job, left.Claim, left.Record);
+        where outcome.Proposal.MayStart(job) && outcome.Proposal.FindPreviewOf(job) is null
+        from claim in DataClaim.Of(job)
+        where claim.Data is not null && !outcome.HasUsed(job, claim)
+        from record in outcome.Proposal.Before.Data.Overlapping(claim.Data!)
+        where IsLeft(record, job, outcome) && !outcome.FindSharing(job, claim).Any(use => use.Job.App == record.Owner)
+        select Describe(job, claim, record);
+
+    /// <summary>The prefix of an application can give a volume the name that a destroyed unit has used for other data.</summary>
+    private static bool IsLeft(DataRecord record, Job job, Outcome outcome)
+    {
+        if (record.Owner is not null && record.Owner != job.App)
+        {
+            return true;
+        }
+
+        bool hasLiving = record.Uses.Any(use => outcome.Proposal.Before.Jobs.ContainsKey(use.Unit));
+        return record.Kind == DataKind.Volume && job.App is not null && !hasLiving && record.Uses.Any(use => use.Unit.Length > 0);
+    }
 
     private static Violation Describe(Job job, DataClaim claim, DataRecord record)
     {
         string key = $"{job.Name} {claim.Place}";
-
-        // The prefix of an application can give a volume the name that a destroyed unit has used for other data.
         if (record.Owner is not { } app || app == job.App)
         {
             string user = record.Uses.First(use => use.Unit.Length > 0).Unit;

@@ -82,7 +82,8 @@ internal sealed class BackupRunner(IRegistry registry, TimeProvider time)
     {
         if (outcome.ListRelocations() is [_, ..] pinned)
         {
-            var writes = pinned.Select(one => registry.ChangeUnitAsync(one.Unit, unit => unit with { Relocation = one.Relocation }, cancel));
+            var writes = pinned
+                .Select(one => registry.ChangeUnitAsync(one.Unit, unit => unit with { Relocation = one.Relocation }, cancel));
             return (await Task.WhenAll(writes)).Max();
         }
 

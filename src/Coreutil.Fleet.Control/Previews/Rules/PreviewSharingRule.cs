@@ -20,20 +20,13 @@ internal sealed class PreviewSharingRule : IAdmissionRule
 
         var all = outcome.Units.Values.Where(job => !job.IsExtra).ToLookup(IsBorrower);
         var changed = outcome.Changed.ToLookup(IsBorrower);
-        var ofBorrowers = SharedThings.Find([.. changed[true]], [.. all[false]]).Concat(changed[true].SelectMany(FindLeftData));
+        var ofBorrowers = SharedThings.Find([.. changed[true]], [.. all[false]])
+            .Concat(changed[true].SelectMany(job => FindLeftData(job, proposal)));
         var ofOwners = SharedThings.Find([.. all[true], .. FindComingBorrowers(proposal)], [.. changed[false]]);
         var harmful = Unstated(ofOwners).Where(one => one.Harm is not null);
         return JudgeBorrowers(Unstated(ofBorrowers), proposal).Concat(harmful.Select(one => JudgeOwner(one, proposal)));
 
         bool IsBorrower(Job job) => proposal.FindPreviewOf(job) is not null;
-
-        // The record stands for the units that are gone.
-        IEnumerable<Sharing> FindLeftData(Job borrower) =>
-            from left in outcome.FindLeftData(borrower)
-            where left.Record.Owner != borrower.App
-            let owner = new Job { Name = left.Record.Uses[^1].Unit, Unit = new("", ""), TargetState = TargetState.Inactive }
-            let risk = "it can change the files that are left there"
-            select SharedDirectories.Describe(borrower, owner with { App = left.Record.Owner }, left.Record.Place, risk);
 
         Sharing[] Unstated(IEnumerable<Sharing> things) =>
         [
@@ -43,6 +36,15 @@ internal sealed class PreviewSharingRule : IAdmissionRule
                 .DistinctBy(one => (one.Borrower.App, one.Kind, one.Name, one.Harm is null ? "" : one.Risk)),
         ];
     }
+
+    /// <summary>Returns the data of other owners, and that of a permanent application which has had the preview's name.</summary>
+    private static IEnumerable<Sharing> FindLeftData(Job borrower, Proposal proposal) =>
+        from claim in DataClaim.Of(borrower)
+        from record in claim.Data is null ? [] : proposal.Before.Data.Overlapping(claim.Data)
+        let isOfNamesake = record.Preview is null && proposal.FindPreviewOf(borrower)!.EarlierData.Contains(record.Place.Key)
+        where record.Owner != proposal.FindPreviewOf(borrower)!.App || isOfNamesake
+        let owner = new Job { Name = record.Uses[^1].Unit, Unit = new("", ""), TargetState = TargetState.Inactive, App = record.Owner }
+        select SharedDirectories.Describe(borrower, owner, record.Place, "it can change the files there");
 
     /// <summary>Returns the units as the running deployments of other previews will make them. Those were admitted earlier.</summary>
     private static IEnumerable<Job> FindComingBorrowers(Proposal proposal) =>

@@ -2,6 +2,7 @@ using System.Net.Http.Headers;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleet.Requests.Operations;
 using Coreutil.Units;
 using Coreutil.Units.Files;

@@ -127,8 +127,8 @@ public sealed class DataOwnerRulesTests
     [InlineData("Sticky=true", TargetState.Loaded, Ruling.Refused)]
     [InlineData("Sticky=true", TargetState.Inactive, Ruling.Accepted)]
     [InlineData("Port=auto", TargetState.Launched, Ruling.Refused)]
-    [InlineData("", TargetState.Launched, Ruling.Accepted)]
-    public void A_command_is_judged_if_it_loads_a_unit_with_newer_settings(string demands, TargetState target, Ruling expected)
+    [InlineData("", TargetState.Launched, Ruling.Refused)]
+    public void A_command_is_judged_if_it_loads_the_unit(string demands, TargetState target, Ruling expected)
     {
         _cluster.Run("shop-db", Database(), app: "shop");
         var unit = Unit("other", Service(demands, "own db/inner")) with { TargetState = target };
@@ -165,12 +165,12 @@ public sealed class DataOwnerRulesTests
     }
 
     [Theory]
-    [InlineData(null, Ruling.Noted)]
-    [InlineData("shop", Ruling.Accepted)]
-    public void The_volume_of_a_destroyed_outsider_is_named_until_the_application_has_used_it(string? app, Ruling expected)
+    [InlineData("second", Ruling.Noted)]
+    [InlineData("shop-db", Ruling.Accepted)]
+    public void The_volume_of_a_destroyed_outsider_is_named_until_the_unit_has_used_it(string user, Ruling expected)
     {
         _cluster.RecordUse("volume:shop-data", "files");
-        _cluster.RecordUse("volume:shop-data", "second", app);
+        _cluster.RecordUse("volume:shop-data", user, "shop");
 
         Assert.Equal(expected, Deploy(Unit("shop-db", Container("Volume=shop-data:/d"), "shop")).About("of the destroyed files"));
     }

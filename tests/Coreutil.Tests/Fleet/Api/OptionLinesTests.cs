@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Requests;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Units.Files;
 

@@ -69,7 +69,7 @@ public sealed class PreviewTests : IDisposable
     {
         _fleet.Type(Deploy(""));
         _fleet.Type("destroy --app pr").Says("the data state:pr on");
-        _fleet.Type(Deploy("--expire 1h"));
+        _fleet.Type(Deploy("--expire 1h --share /var/lib/pr"));
 
         _fleet.Type("destroy --app pr").Says("The preview pr has ended");
 

@@ -120,10 +120,10 @@ public sealed class AdmissionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("start", "")]
+    [InlineData("start", "MachineOf=shop-db.service")]
     [InlineData("deploy", "Once=true")]
     [InlineData("deploy", "Sticky=true\nMachineOf=shop-db.service")]
-    public void A_unit_of_fleet_1_a_job_and_a_tied_unit_may_use_the_data_of_an_application(string command, string settings)
+    public void A_job_and_a_tied_unit_may_use_the_data_of_an_application(string command, string settings)
     {
         string folder = _fleet.Folder(("db", _database));
         _fleet.Type($"deploy --app shop {folder}");

@@ -31,6 +31,49 @@ public sealed class DataOwnerTests : IDisposable
         Assert.Equal((id, "blog"), (Record.Id, Record.Owner));
     }
 
+    [Theory]
+    [InlineData("apps")]
+    [InlineData("destroy --app shop")]
+    public void Start_makes_no_second_writer_of_the_owners_own_file(string before)
+    {
+        _fleet.Type(_fleet.Deploy("shop", _db));
+        _fleet.Type(before);
+
+        _fleet.Expect(1, $"start {_fleet.Files(_db)}").Says("add --app shop");
+    }
+
+    [Fact]
+    public void A_preview_gets_the_data_of_a_permanent_namesake_only_on_request()
+    {
+        _fleet.Type(_fleet.Deploy("shop", _db));
+        _fleet.Type("destroy --app shop");
+
+        _fleet.Expect(1, $"{_fleet.Deploy("shop", _db)} --expire 1h").Says("add --share /var/lib/notes");
+        _fleet.Type($"{_fleet.Deploy("shop", _db)} --expire 1h --share /var/lib/notes");
+
+        Assert.Null(Record.Preview);
+    }
+
+    [Fact]
+    public void The_former_owner_is_told_who_has_its_data()
+    {
+        _fleet.Type(_fleet.Deploy("shop", _db));
+        _fleet.Type("destroy --app shop");
+        _fleet.Type(_fleet.Deploy("blog", ("db", Text("db", "Sticky=false", "StateDirectory=notes\n"))));
+
+        _fleet.Expect(1, _fleet.Deploy("shop", _db)).Says("first run 'fleetctl destroy blog-db.service'");
+    }
+
+    [Fact]
+    public void A_destroy_names_the_units_that_it_cannot_reach()
+    {
+        _fleet.Type(_fleet.Deploy("shop", ("db", Text("db", "MachineID=m3", "StateDirectory=notes\n"))));
+        _fleet.Do(_fleet.Machines[2].Kill);
+        _fleet.Pass(35);
+
+        _fleet.Type("destroy --app shop").Says("shop-db.service may run until m3 answers again");
+    }
+
     [Fact]
     public void Later_data_of_the_same_name_has_another_ID()
     {
@@ -46,7 +89,7 @@ public sealed class DataOwnerTests : IDisposable
     }
 
     [Fact]
-    public void A_preview_loses_its_data_to_any_other_user()
+    public void The_end_of_a_preview_spares_data_that_anything_else_has_used()
     {
         _fleet.Type($"{_fleet.Deploy("pr", _db)} --expire 1h");
         Assert.Equal(("pr", _fleet.Registry.FindPreview("pr")!.Id), (Record.Owner, Record.Preview));

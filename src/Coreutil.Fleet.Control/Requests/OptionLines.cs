@@ -3,7 +3,7 @@ using Coreutil.Core.Go;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Units.Files;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Requests;
 
 /// <summary>
 /// Checks that each option of a request becomes one setting of the file, and changes no other. A unit file has no escape for a line break,

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Admission.Proposals;
+using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Units.Files;
 using Microsoft.AspNetCore.Http;
 
-namespace Coreutil.Fleet.Api;
+namespace Coreutil.Fleet.Requests;
 
 /// <summary>A change of a unit. <see cref="Unit"/> is the new unit file, or null to keep the present one.</summary>
 public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
@@ -118,12 +119,4 @@ public sealed record UnitChange(StoredUnit? Unit, TargetState Target)
     private static bool AreStored(ImmutableArray<UnitOption> options, string name, RegistrySnapshot snapshot) =>
         ((string[])[name, UnitName.Template(name) ?? name])
             .Any(stored => snapshot.Jobs.GetValueOrDefault(stored) is { } job && UnitText.Read(job.Unit.Text).SequenceEqual(options));
-}
-
-public sealed record Refusal(int Status, string Message)
-{
-    /// <summary>The <see cref="ErrorCode"/>, if the status does not tell it.</summary>
-    public string? Code { get; init; }
-
-    public static Refusal BadRequest(string message) => new(StatusCodes.Status400BadRequest, message);
 }
