@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Machines;
@@ -24,6 +25,12 @@ public sealed class WorkerRightsTests
         [_paths.Target("other.service")] = "m",
         [_paths.LegacyState("other.service")] = "{}",
         [_paths.JobObject("all.service")] = RegistryJson.WriteJobObject("all.service", JobVersion.Of(_global.Hash)),
+        [_paths.PreviewHolder("earlier", "w")] = "",
+        [_paths.Assignment("w")] = RegistryJson.WriteAssignment(
+            new(IsStandby: false, [new("own.service", _global.Hash, TargetState.Launched)])
+            {
+                Previews = ImmutableDictionary<string, string>.Empty.Add("own.service", "own"),
+            }),
         [_paths.Unit(_global.Hash)] = RegistryJson.WriteUnit(_global),
     };
 
@@ -55,6 +62,12 @@ public sealed class WorkerRightsTests
     [InlineData("machines/m/object", null, false)]
     [InlineData("x-supplies/own.service/w", "{}", true)]
     [InlineData("x-supplies/own.service/m", "{}", false)]
+    [InlineData("x-previews/own/holders/w", "", true)]
+    [InlineData("x-previews/own/holders/m", "", false)]
+    [InlineData("x-previews/earlier/holders/w", "the disk is busy", true)]
+    [InlineData("x-previews/other/holders/w", "", false)]
+    [InlineData("x-apps/shop", "{}", false)]
+    [InlineData("job/own.service/x-unit", "{}", false)]
     [InlineData("x-baselines/w", "{}", true)]
     [InlineData("x-baselines/m", "{}", false)]
     [InlineData("x-registry/setup-turn", "10.0.0.2", false)]
