@@ -79,7 +79,7 @@ internal sealed class AppDataRule : IAdmissionRule
 
         if (job.App is not null)
         {
-            return outcome.HasUsed(job, claim)
+            return outcome.Proposal.FindPreviewOf(job) is null && outcome.HasUsed(job, claim)
                 ? $"{cause}, which has taken that data over: first run {Hint.Of("destroy", other.Name)}"
                 : $"{cause}: write @APP@ into it, as in {claim.Setting}={WithApp(claim)}";
         }
