@@ -195,12 +195,21 @@ internal sealed class StepForecast(ClusterState state)
                 var placed = job with { TargetMachine = machine.Id };
                 Change(job.Name, placed, effect);
                 TakeDisplaced(placed, left, effect).ForEach(waiting.Enqueue);
+                FindWaitingFollowers(placed).ForEach(waiting.Enqueue);
             }
             else if (left.Contains(job.Name))
             {
                 effect.Homeless.Add(new(job.Name));
             }
         }
+
+        // A unit may have waited for this one since an earlier command.
+        List<Job> FindWaitingFollowers(Job leader) =>
+        [
+            .. _board.WithUnplacedFollowers(leader).Select(one => Find(one.Name)).OfType<Job>()
+                .Where(one => one.NeedsMachine && one.Requirements.Peers.Contains(leader.Name))
+                .Where(one => !left.Contains(one.Name) && !waiting.Any(other => other.Name == one.Name)),
+        ];
     }
 
     /// <summary>

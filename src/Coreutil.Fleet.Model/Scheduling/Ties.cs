@@ -36,7 +36,7 @@ public static class Ties
 
     /// <summary>Names a partner that is on another machine, or returns null.</summary>
     public static string? FindElsewhere(Job job, string machineId, Board board) => (
-        from partner in board.PartnersOf(job)
+        from partner in board.PartnersOf(job).Concat(FindFellows(job, board))
         let there = board.MachineOf(partner)
         where there is not null && there != machineId
         select $"it stays with {partner.Name}, which is on Machine({there})").FirstOrDefault();
@@ -50,6 +50,11 @@ public static class Ties
             return null;
         }
 
+        if (FindFellows(job, board).FirstOrDefault(IsJoinable) is { } fellow)
+        {
+            return $"it starts {service.Name}, as {fellow.Name} does on another machine";
+        }
+
         var data = new DataPull(service, state, board);
         if (TakesService(machine))
         {
@@ -59,6 +64,9 @@ public static class Ties
         bool hasOther = state.Machines.Values
             .Any(other => state.TakesUnits(other.Id) && board.On(other.Id).FindObstacle(job) is null && TakesService(other));
         return hasOther ? $"it stays with {service.Name}, which needs another machine" : null;
+
+        bool IsJoinable(Job other) => other.CreatedIndex < job.CreatedIndex && board.MachineOf(other) is { } there && there != machine.Id
+            && state.TakesUnits(there) && board.On(there).FindObstacle(job) is null;
 
         bool TakesService(MachineState one) => (FindOwnObstacle(service, job, one, board) ?? data.FindObstacle(one.Id)) is null;
     }
@@ -76,6 +84,13 @@ public static class Ties
         bool isThere = wasPlacedApart || board.On(machineId).Has(service.Name);
         return isThere && !service.Application.IsJob ? null : service;
     }
+
+    /// <summary>Returns the other triggers of a trigger's service while that waits. It can follow them only to one machine.</summary>
+    private static IEnumerable<Job> FindFellows(Job job, Board board) =>
+        job.Requirements.Triggered is not null && board.PartnersOf(job) is [{ IsGlobal: false } service, ..]
+        && board.MachineOf(service) is null
+            ? board.PartnersOf(service).Where(other => other.Name != job.Name)
+            : [];
 
     /// <summary>Peers that have no machine do not count, because they may be waiting for the job.</summary>
     private static string? FindOwnObstacle(Job partner, Job job, MachineState machine, Board board)

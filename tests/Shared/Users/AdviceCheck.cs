@@ -38,7 +38,9 @@ internal sealed partial class AdviceCheck(UserSession session, SeededRandom rand
             return;
         }
 
-        if (IsRefused(await session.RunAsync(chosen)))
+        // The advice names the deadline, at which the preview ends by itself.
+        var step = await session.RunAsync(chosen);
+        if (IsRefused(step) && !step.Output.Has($"there is no application '{PreviewUser.App}'"))
         {
             session.Fail($"advice: '{chosen}' is refused");
         }

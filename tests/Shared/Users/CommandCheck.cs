@@ -72,7 +72,9 @@ internal sealed class CommandCheck
         }
 
         // An application that is destroyed as a whole also forgets the runs of its pruned jobs.
-        if (order.Verb == "destroy" && step.After.Units.All(unit => unit.Owner != order.App))
+        // The other user may have deployed it again within the same step.
+        bool isWhole = step.Exit == 0 && order.Arguments == $"--app {order.App}";
+        if (order.Verb == "destroy" && (isWhole || step.After.Units.All(unit => unit.Owner != order.App)))
         {
             _done.RemoveWhere(run => run.Tag.App == order.App && step.After.Find(run.Unit) is null);
         }

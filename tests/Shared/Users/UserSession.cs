@@ -95,6 +95,12 @@ internal sealed class UserSession(IUserCluster cluster)
             await cluster.PauseAsync(TimeSpan.FromSeconds(30));
         }
 
+        // These commands do not wait for the units that they release, whose starts belong to this step too.
+        if (order.Verb is "undrain" or "data abort")
+        {
+            await cluster.PauseAsync(TimeSpan.FromSeconds(10));
+        }
+
         var step = await AwaitAsync(order, command, before);
         return await CheckAsync(step, [.. _results.Judge(step)]);
     }

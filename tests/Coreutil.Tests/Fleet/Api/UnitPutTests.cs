@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Requests;
