@@ -64,7 +64,11 @@ internal static class ScaleCommand
         try
         {
             string place = Path.Combine(Path.GetDirectoryName(path) ?? "", template);
-            return await ScaleAsync(api, context, request, request.App?.ResolveFile(place) ?? place, count, cancel);
+            place = request.App?.ResolveFile(place) ?? place;
+            var target = new CommandTarget(request.App?.Name) { Kind = CommandKind.Scale, Units = [Path.GetFileName(place)] };
+            return await (request.IsDryRun ? RunAsync() : new WaitingLine(api, context).KeepPlaceAsync(target, RunAsync, cancel));
+
+            Task<int> RunAsync() => ScaleAsync(api, context, request, place, count, cancel);
         }
         catch (UnitCreationException failure)
         {

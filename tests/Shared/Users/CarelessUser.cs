@@ -60,10 +60,13 @@ internal sealed class CarelessUser(UserSession session, IUserCluster cluster, Se
     /// <summary>A command sleeps between two requests, while a later one for the same application runs.</summary>
     private Task SleepAsync(AppFiles app)
     {
-        var earlier = random.Of<Func<Order>>(Release, Release, () => _orders.Rollback(app), Destroy)();
+        var template = Array.Find(session.Sight.UnitsOf(app.Name), unit => unit.IsTemplate);
+        var earlier = random.Of<Func<Order>>(Release, Release, () => _orders.Rollback(app), Destroy, Scale)();
         var sleeping = earlier with { Sleep = (random.Next(1, 16), _sleep), Interrupt = TimeSpan.FromMinutes(10) };
         session.Note($"# the next command sleeps before its request {sleeping.Sleep.Value.Request}");
         return session.RunTogetherAsync(sleeping, TimeSpan.FromSeconds(20), random.Of<Func<Order>>(Release, Release, Destroy));
+
+        Order Scale() => template is null ? Release() : _orders.Scale(template);
 
         Order Destroy() => UserOrders.DestroyAll(app, session.Sight);
 

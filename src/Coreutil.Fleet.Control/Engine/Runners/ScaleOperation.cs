@@ -53,6 +53,13 @@ internal sealed class ScaleOperation(Operation operation, RegistrySnapshot snaps
 
     public OperationAction Next()
     {
+        // The command may have slept between its check and its write.
+        var cancellation = operation.Command is { } id ? snapshot.Tickets.GetValueOrDefault(Ticket.CancellationOf(id)) : null;
+        if (cancellation is not null && IsWriting(operation))
+        {
+            return OperationStages.Halt(operation, new(ReasonCode.Conflict, cancellation.Title));
+        }
+
         if (WhyBusy(operation, state) is { } busy)
         {
             return new OperationAction.Wait(new(ReasonCode.StopRefused, $"{busy}, and only 'fleetctl destroy' cuts it short"));

@@ -42,7 +42,10 @@ internal sealed class OperationRequests(OperationContext context)
         var files = await given.ReadAsync(request.Files, cancel);
         await given.ReplicateAsync(request.IsDryRun ? [] : files.Values, cancel);
         var stored = request with { Files = [.. files.Select(file => new DeployFile(file.Key, Hash: file.Value.Hash))] };
-        var operation = new Operation(id, stored, OperationPhase.Running, Finished: [], Pending: [], context.Time.GetUtcNow());
+        var operation = new Operation(id, stored, OperationPhase.Running, Finished: [], Pending: [], context.Time.GetUtcNow())
+        {
+            Command = context.Requester.TicketId,
+        };
         return request.Kind == OperationKind.Reboot
             ? await new RebootRequests(context).BeginAsync(operation, cancel)
             : await context.PassAsync(request.IsDryRun, now => PrepareSteps(operation, files, now), cancel);
@@ -112,6 +115,7 @@ internal sealed class OperationRequests(OperationContext context)
             }
 
             await RegistryCall.RunAsync(() => context.Registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
+            await (scale is null ? Task.CompletedTask : context.Queue.EndAnnouncementAsync(cancel));
             if (!intent.Needs.IsEmpty)
             {
                 await AwaitInstancesAsync([.. planned.Where(step => step.Action == StepAction.Create).Select(step => step.Unit)], cancel);

@@ -36,7 +36,12 @@ public sealed class CommandQueue(
     public Task AnnounceAsync(CommandTarget target, CancellationToken cancel)
     {
         ThrowIfRefused(WhyMalformed(target), ErrorCode.Invalid);
-        string title = target.Kind == CommandKind.Destroy ? $"the removal of {target.App}" : TitleOfDeployment(target.App);
+        string title = target.Kind switch
+        {
+            CommandKind.Destroy => $"the removal of {target.App}",
+            CommandKind.Scale => $"a scale of {target.Units.FirstOrDefault()}",
+            _ => TitleOfDeployment(target.App),
+        };
         var ticket = new Ticket(title, Reservation.None, requester.Name) { Target = target };
         string name = Ticket.AnnouncementOf(OwnId);
         return RegistryCall.RunAsync(registry.SetTicketAsync(name, ticket, _announcementTtl, isRenewal: false, cancel));
@@ -62,6 +67,11 @@ public sealed class CommandQueue(
         requester.TicketId is { } id ? snapshot.Tickets.GetValueOrDefault(Ticket.CancellationOf(id))?.Title : null;
 
     internal static string TitleOfDeployment(string? app) => $"a deployment of {(string.IsNullOrEmpty(app) ? "files" : app)}";
+
+    /// <summary>Ends the announcement of a command that has begun. A cancellation stays, because the engine has yet to see it.</summary>
+    internal Task EndAnnouncementAsync(CancellationToken cancel) => requester.TicketId is { } id
+        ? RegistryCall.RunAsync(() => registry.RemoveTicketAsync(Ticket.AnnouncementOf(id), cancel))
+        : Task.CompletedTask;
 
     /// <summary>Gives the deployments that this one would overtake a moment to reach the queue.</summary>
     internal async Task AwaitEarlierAsync(CancellationToken cancel)

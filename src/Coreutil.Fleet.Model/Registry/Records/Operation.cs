@@ -14,6 +14,9 @@ public sealed record Operation(
     /// <summary>In the API, this ID stands for that of the last reboot.</summary>
     public const string LastReboot = "reboot";
 
+    /// <summary>The ID of its command's tickets, by which the engine sees whether a later command has cancelled it. Or null.</summary>
+    public string? Command { get; init; }
+
     [JsonIgnore]
     public bool IsOpen => Phase == OperationPhase.Running;
 

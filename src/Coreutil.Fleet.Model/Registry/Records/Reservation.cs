@@ -108,6 +108,7 @@ public enum CommandKind
 
     /// <summary>It removes a whole application.</summary>
     Destroy,
+    Scale,
 }
 
 /// <summary>A command that has not begun.</summary>

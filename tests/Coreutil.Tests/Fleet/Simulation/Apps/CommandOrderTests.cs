@@ -57,6 +57,29 @@ public sealed class CommandOrderTests : IDisposable
     }
 
     [Fact]
+    public void A_late_write_of_a_scale_removes_no_instance_of_a_later_deployment()
+    {
+        _fleet.Type(_fleet.Deploy("b", ("web@", Text("v1", "Instances=2"))));
+        var earlier = BeginAndSleepBefore("x-operations/", "scale --app b web 0");
+
+        _fleet.Type(_fleet.Deploy("b", ("web@", Text("v2", "Instances=2"))));
+
+        Assert.Equal(1, Wake(earlier));
+        Assert.Equal("a-web=v1 b-web@1=v2 b-web@2=v2", _fleet.Programs());
+    }
+
+    [Fact]
+    public void A_scale_that_has_begun_holds_no_later_command_up()
+    {
+        _fleet.Type(_fleet.Deploy("b", ("web@", Text("v1", "Instances=1"))));
+        var (scale, _) = _fleet.Begin("scale --app b --wait 30s web 1");
+        _fleet.Pass(5);
+
+        Assert.False(scale.IsCompleted);
+        Assert.Empty(_fleet.Registry.Tickets);
+    }
+
+    [Fact]
     public void The_engine_finishes_the_destroy_of_a_command_that_has_gone_and_the_next_deployment_waits_for_that()
     {
         string id = _fleet.Registry.Apps["a"].Id;
@@ -100,7 +123,7 @@ public sealed class CommandOrderTests : IDisposable
         string[] sleepers = [];
         _fleet.Store.Writing = (written, _) =>
         {
-            bool fallsAsleep = sleepers is [] && written.EndsWith(key, StringComparison.Ordinal);
+            bool fallsAsleep = sleepers is [] && written.Contains(key, StringComparison.Ordinal);
             sleepers = fallsAsleep ? [.. _fleet.Registry.Tickets.Keys.Select(Ticket.CommandOf)] : sleepers;
             return fallsAsleep || sleepers.Any(id => written.EndsWith(id, StringComparison.Ordinal)) ? _wake.Task : Task.CompletedTask;
         };
