@@ -16,7 +16,7 @@ public sealed class PreviewCaches(FetchCache cache, EngineUses? images, IKeysApi
 {
     internal static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
-    private HashSet<(string Name, string Hash)> _guests = [];
+    private HashSet<(string Name, string Hash)> _previewUnits = [];
     private bool _isDue;
 
     /// <summary>Returns null until the agent has read its units.</summary>
@@ -48,9 +48,9 @@ public sealed class PreviewCaches(FetchCache cache, EngineUses? images, IKeysApi
         }
 
         var wanted = orders.Units.Where(unit => orders.Previews.ContainsKey(unit.Name)).Select(unit => (unit.Name, unit.Hash));
-        HashSet<(string, string)> guests = [.. wanted, .. _guests.Where(unit => IsLoaded(unit.Name, unit.Hash))];
-        _isDue |= !_guests.IsSubsetOf(guests);
-        _guests = guests;
+        HashSet<(string, string)> previewUnits = [.. wanted, .. _previewUnits.Where(unit => IsLoaded(unit.Name, unit.Hash))];
+        _isDue |= !_previewUnits.IsSubsetOf(previewUnits);
+        _previewUnits = previewUnits;
     }
 
     private static IEnumerable<string> TagsOf(IEnumerable<ApplicationSettings> units) =>

@@ -31,11 +31,11 @@ public sealed partial class Board
     public IEnumerable<PlacedJob> SharersOf(Job job) => DataUsers.Around(job).Where(other =>
         !Spreading.AreOnlyNested(job, other.Job) || !Spreading.Spreads(job.Requirements.IsSticky ? other.Job : job, _jobs, _data));
 
-    /// <summary>True if the job has a reason to join a unit of the machine. Guests of its data are none if they can follow it.</summary>
+    /// <summary>True if the job has a reason to join a unit of the machine. Non-owners of its data are none if they can follow.</summary>
     public bool HasTieOn(Job job, string machineId)
     {
-        bool leadsGuests = DataView.RoleOf(job) == DataRole.Owner && !job.Requirements.IsStrict && job.TargetMachine != machineId;
-        return PeersOf(job, machineId, withGuests: !leadsGuests).Any(other => other.Name != job.Name);
+        bool leadsNonOwners = DataView.RoleOf(job) == DataRole.Owner && !job.Requirements.IsStrict && job.TargetMachine != machineId;
+        return PeersOf(job, machineId, withNonOwners: !leadsNonOwners).Any(other => other.Name != job.Name);
     }
 
     /// <summary>Returns the job, and then the jobs without a machine that can only go where it goes.</summary>
@@ -71,11 +71,11 @@ public sealed partial class Board
         return [.. dependents.Prepend(job).Select(unit => Instance.Of(unit, machineId))];
     }
 
-    private IEnumerable<Job> PeersOf(Job job, string machineId, bool withGuests = true)
+    private IEnumerable<Job> PeersOf(Job job, string machineId, bool withNonOwners = true)
     {
         var jobs = JobsOn(machineId);
         var sharers = SharersOf(job).Where(other => other.MachineId == machineId && !DataView.AreApart(job, other.Job))
-            .Where(other => withGuests || other.Job.Requirements.IsSticky);
+            .Where(other => withNonOwners || other.Job.Requirements.IsSticky);
         var tied = PartnersOf(job).Concat(sharers.Select(other => other.Job)).Select(other => other.Name);
         return jobs.InOrder(job.Requirements.Peers.Concat(tied)).Concat(jobs.FollowersOf(job.Name));
     }

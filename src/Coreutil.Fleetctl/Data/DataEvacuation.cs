@@ -45,11 +45,11 @@ public static class DataEvacuation
 
         // Previews and replicas have no backups, so their data cannot move. They stay, and hold up nothing.
         var previews = (await api.Operations.ListAppsAsync(cancel)).Where(app => app.Preview is not null);
-        var guests = previews.SelectMany(app => app.Units).ToHashSet();
+        var previewUnits = previews.SelectMany(app => app.Units).ToHashSet();
         return
         [
             .. from unit in await api.ListUnitsAsync(cancel)
-               where (users.Contains(unit.Name) || machineIds.Contains(unit.MachineId)) && !guests.Contains(unit.Name)
+               where (users.Contains(unit.Name) || machineIds.Contains(unit.MachineId)) && !previewUnits.Contains(unit.Name)
                let own = names.JobOf(unit).Requirements
                where own.IsSticky && (unit.MachineId is not null || !own.IsOneTime || own.Application.Backup is not null)
                where !own.Service.HasPrimary
