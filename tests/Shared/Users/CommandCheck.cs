@@ -33,6 +33,7 @@ internal sealed class CommandCheck
         }
 
         Array.ForEach(Array.FindAll(renewals, part => part.Order.Verb != "restart"), NoteOrder);
+        _done.RemoveWhere(run => step.After.Find(run.Unit) is null && step.Parts.Any(part => HasScaledAway(part, run.Unit)));
         bool mustWait = step.Parts.All(
             one => one.Order.Verb is "scale" or "deploy" or "rollback" or "drain" or "rebalance" or "secret set");
 
@@ -45,6 +46,8 @@ internal sealed class CommandCheck
     }
 
     private static bool BeginsAnew(Order order) => order.Verb is "restart" or "destroy" || order.Arguments.Has("--replace");
+
+    private static bool HasScaledAway(Step step, string unit) => step.Order.Verb == "scale" && step.Output.Has($"Destroyed {unit}\n");
 
     /// <summary>Each job and each web service depends on the first database.</summary>
     private static ProgramStart? FindLateDatabase(ProgramStart start, Step step)
@@ -85,10 +88,7 @@ internal sealed class CommandCheck
         }
 
         // The other user may have created the removed instance again within the same step.
-        if (order.Verb == "scale")
-        {
-            _done.RemoveWhere(run => step.Output.Has($"Destroyed {run.Unit}\n"));
-        }
+        _done.RemoveWhere(run => HasScaledAway(step, run.Unit));
 
         if (order.Verb is "start" or "restart")
         {

@@ -70,7 +70,8 @@ internal sealed class DataCheck
 
             bool missesChoice = IsStrayJob(start, step.After) && (_chosen.GetValueOrDefault(start.Data) ?? start.Machine) != start.Machine;
             bool usesChoice = !missesChoice && !IsBeforeChoice(start, step) && _chosen.Remove(start.Data);
-            if (usesChoice || !IsStrayJob(start, step.After))
+            bool continuesNewest = _newest.GetValueOrDefault(start.Data)?.Serial == start.Found;
+            if (usesChoice || continuesNewest || !IsStrayJob(start, step.After))
             {
                 _newest[start.Data] = start;
             }
