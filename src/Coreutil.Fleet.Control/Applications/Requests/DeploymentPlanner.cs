@@ -33,7 +33,7 @@ internal sealed class DeploymentPlanner
         (_scope, _refusal) = secrets.Length == 0 ? ScopeOf(new(given)) : (DeployScope.OfSecrets(secrets, request.App, snapshot), null);
 
         // Files that make no sense now may do so after the application's present deployment, so they wait for that too.
-        string? app = _scope is null ? request.App : _scope.App;
+        string? app = _undone?.Plan.App ?? (_scope is null ? request.App : _scope.App);
         var preview = PreviewRules.AsRequested(request, app, snapshot);
         var proposal = (_scope?.Proposal ?? new(snapshot, [])) with
         {
