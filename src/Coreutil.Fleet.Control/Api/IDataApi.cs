@@ -47,6 +47,9 @@ public sealed record DataUser(string Unit, string? App = null)
     /// <summary>The unit never starts without this data. The file of a deployed unit need not say so.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsStrict { get; init; }
+
+    /// <summary>When the unit left this copy. Null while it is there.</summary>
+    public DateTimeOffset? Left { get; init; }
 }
 
 /// <param name="IsEmpty">The unit begins anew. Such a choice has no machine.</param>

@@ -14,12 +14,14 @@ public static class DataReports
     {
         foreach (var uses in record.Uses.GroupBy(use => use.Machine).OrderBy(copy => copy.Min(use => use.Standing)))
         {
-            var users = uses.Where(use => use.Unit.Length > 0)
-                .Select(use => new DataUser(use.Unit, use.App) { KeepsName = use.KeepsName, IsStrict = use.IsStrict });
+            var users = uses.Where(use => use.Unit.Length > 0).Select(UserOf);
             string state = NameOf(uses.Min(use => use.Standing));
             yield return new(record.Place.Key, uses.Key, state, [.. users], uses.Any(use => use.IsPlaced), uses.Max(use => use.Time));
         }
     }
+
+    private static DataUser UserOf(DataUse use) =>
+        new(use.Unit, use.App) { KeepsName = use.KeepsName, IsStrict = use.IsStrict, Left = use.IsPlaced ? null : use.Time };
 
     private static string NameOf(DataStanding standing) => standing switch
     {

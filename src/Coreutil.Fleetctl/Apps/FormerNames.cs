@@ -49,10 +49,13 @@ internal sealed class FormerNames(string app, DataCopy[] copies)
         return LastOf(uses.Where(use => use.IsOf(volume))) > LastOf(related.Where(use => use.IsOf(prefixed)));
     }
 
-    private static DateTimeOffset LastOf(IEnumerable<Use> uses) => uses.Select(use => use.Copy.LastUsed).DefaultIfEmpty().Max();
+    private static DateTimeOffset LastOf(IEnumerable<Use> uses) => uses.Select(use => use.Time).DefaultIfEmpty().Max();
 
     private sealed record Use(DataUser User, DataCopy Copy)
     {
+        /// <summary>Another unit may have used the copy since this one has left it, which says nothing of this unit's names.</summary>
+        public DateTimeOffset Time => User.Left ?? Copy.LastUsed;
+
         public bool IsOf(string volume) =>
             Copy.Data == new DataPlace(DataKind.Volume, Specifiers.Expand(volume, User.Unit, _anyMachine)).Key;
     }

@@ -132,6 +132,29 @@ public sealed class SequenceTests : IDisposable
     }
 
     [Fact]
+    public void A_destroyed_application_returns_to_its_last_volume_although_a_neighbour_has_taken_the_earlier_one()
+    {
+        Type(Release("pg"), "destroy --app shop");
+        Type($"start {_fleet.Write("db.container", ContainerText("db", "data"))}");
+        Type($"{Release("db")} --adopt --abandon volume:shop-data");
+        string withNeighbour = Release("pg");
+        _fleet.Write("web.container", ContainerText("web", "shop-data"));
+        Type(withNeighbour, "destroy --app shop");
+        _fleet.Pass(3);
+
+        Type(Release("pg"));
+
+        Assert.Equal(("shop-pg.service", "data"), (_fleet.Data.Uses[^1].Unit, _fleet.Data.Uses[^1].Data));
+
+        string Release(string database)
+        {
+            string line = Deploy();
+            _fleet.Write($"{database}.container", ContainerText("db", "data"));
+            return line;
+        }
+    }
+
+    [Fact]
     public void The_adoption_of_an_empty_twin_names_the_volume_of_the_application_and_its_advice_works()
     {
         string file = _fleet.Write("db.container", ContainerText("db", "data"));
