@@ -14,8 +14,8 @@ public sealed class DataViewTests
     private readonly SketchedCluster _fleet = new();
 
     [Theory]
-    [InlineData("Volume=a:/a:ro\nVolume=b:/b", "Sticky=true", "volume:a/Guest volume:b/Owner")]
-    [InlineData("Volume=a:/a:ro\nVolume=/run/b:/b", "Sticky=true", "volume:a/Guest unit:db.service/Owner")]
+    [InlineData("Volume=a:/a:ro\nVolume=b:/b", "Sticky=true", "volume:a/NonOwner volume:b/Owner")]
+    [InlineData("Volume=a:/a:ro\nVolume=/run/b:/b", "Sticky=true", "volume:a/NonOwner unit:db.service/Owner")]
     [InlineData("[Service]\nStateDirectory=db:link", "Sticky=true\nOnce=true", "state:db/Command")]
     [InlineData("Volume=%S/db:/a\nVolume=/srv/../var/lib/wal:/b", "Sticky=true", "state:db/Owner state:wal/Owner")]
     public void A_unit_owns_what_it_writes(string lines, string demands, string roles)
