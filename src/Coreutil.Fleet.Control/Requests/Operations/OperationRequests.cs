@@ -115,7 +115,11 @@ internal sealed class OperationRequests(OperationContext context)
             }
 
             await RegistryCall.RunAsync(() => context.Registry.BeginOperationAsync(operation, files.Values.Distinct(), cancel));
-            await (scale is null ? Task.CompletedTask : context.Queue.EndAnnouncementAsync(cancel));
+            if (scale is not null)
+            {
+                await context.Queue.EndAnnouncementAsync(cancel);
+            }
+
             if (!intent.Needs.IsEmpty)
             {
                 await AwaitInstancesAsync([.. planned.Where(step => step.Action == StepAction.Create).Select(step => step.Unit)], cancel);

@@ -69,9 +69,14 @@ public sealed class CommandQueue(
     internal static string TitleOfDeployment(string? app) => $"a deployment of {(string.IsNullOrEmpty(app) ? "files" : app)}";
 
     /// <summary>Ends the announcement of a command that has begun. A cancellation stays, because the engine has yet to see it.</summary>
-    internal Task EndAnnouncementAsync(CancellationToken cancel) => requester.TicketId is { } id
-        ? RegistryCall.RunAsync(() => registry.RemoveTicketAsync(Ticket.AnnouncementOf(id), cancel))
-        : Task.CompletedTask;
+    internal async Task EndAnnouncementAsync(CancellationToken cancel)
+    {
+        // The command goes on after a failure here, and its client removes the announcement at its end.
+        if (requester.TicketId is { } id)
+        {
+            await ExpectedFailure.TryAsync(registry.RemoveTicketAsync(Ticket.AnnouncementOf(id), cancel));
+        }
+    }
 
     /// <summary>Gives the deployments that this one would overtake a moment to reach the queue.</summary>
     internal async Task AwaitEarlierAsync(CancellationToken cancel)

@@ -80,6 +80,17 @@ public sealed class CommandOrderTests : IDisposable
     }
 
     [Fact]
+    public void A_scale_that_has_begun_succeeds_although_its_ticket_cannot_be_removed()
+    {
+        _fleet.Type(_fleet.Deploy("b", ("web@", Text("v1", "Instances=1"))));
+        _fleet.Store.RemovalFailure = new EtcdUnavailableException(["no answer"]);
+
+        _fleet.Type("scale --app b web 2");
+
+        Assert.Equal("a-web=v1 b-web@1=v1 b-web@2=v1", _fleet.Programs());
+    }
+
+    [Fact]
     public void The_engine_finishes_the_destroy_of_a_command_that_has_gone_and_the_next_deployment_waits_for_that()
     {
         string id = _fleet.Registry.Apps["a"].Id;
