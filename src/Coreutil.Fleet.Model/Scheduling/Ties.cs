@@ -86,11 +86,16 @@ public static class Ties
     }
 
     /// <summary>Returns the other triggers of a trigger's service while that waits. It can follow them only to one machine.</summary>
-    private static IEnumerable<Job> FindFellows(Job job, Board board) =>
-        job.Requirements.Triggered is not null && board.PartnersOf(job) is [{ IsGlobal: false } service, ..]
-        && board.MachineOf(service) is null
-            ? board.PartnersOf(service).Where(other => other.Name != job.Name)
-            : [];
+    private static IEnumerable<Job> FindFellows(Job job, Board board)
+    {
+        if (job.Requirements.Triggered is null || board.PartnersOf(job) is not [{ IsGlobal: false } service, ..])
+        {
+            return [];
+        }
+
+        bool isWaiting = board.MachineOf(service) is null;
+        return isWaiting ? board.PartnersOf(service).Where(other => other.Name != job.Name) : [];
+    }
 
     /// <summary>Peers that have no machine do not count, because they may be waiting for the job.</summary>
     private static string? FindOwnObstacle(Job partner, Job job, MachineState machine, Board board)

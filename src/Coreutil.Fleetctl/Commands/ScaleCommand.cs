@@ -65,8 +65,13 @@ internal static class ScaleCommand
         {
             string place = Path.Combine(Path.GetDirectoryName(path) ?? "", template);
             place = request.App?.ResolveFile(place) ?? place;
+            if (request.IsDryRun)
+            {
+                return await RunAsync();
+            }
+
             var target = new CommandTarget(request.App?.Name) { Kind = CommandKind.Scale, Units = [Path.GetFileName(place)] };
-            return await (request.IsDryRun ? RunAsync() : new WaitingLine(api, context).KeepPlaceAsync(target, RunAsync, cancel));
+            return await new WaitingLine(api, context).KeepPlaceAsync(target, RunAsync, cancel);
 
             Task<int> RunAsync() => ScaleAsync(api, context, request, place, count, cancel);
         }

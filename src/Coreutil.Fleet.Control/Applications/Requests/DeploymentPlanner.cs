@@ -32,8 +32,7 @@ internal sealed class DeploymentPlanner
         _undone = snapshot.Deployments.GetValueOrDefault(request.Undoes ?? 0);
         (_scope, _refusal) = secrets.Length == 0 ? ScopeOf(new(given)) : (DeployScope.OfSecrets(secrets, request.App, snapshot), null);
 
-        // Files that make no sense now may do so after the application's present deployment, so they wait for that too.
-        string? app = _undone?.Plan.App ?? (_scope is null ? request.App : _scope.App);
+        string? app = FindApp();
         var preview = PreviewRules.AsRequested(request, app, snapshot);
         var proposal = (_scope?.Proposal ?? new(snapshot, [])) with
         {
@@ -95,6 +94,19 @@ internal sealed class DeploymentPlanner
             Remarks = overrides.Remarks.Count > 0 ? [.. overrides.Remarks] : null,
             Texts = _request.WithTexts ? TextsOf(plan, Scope.Files.Values, Snapshot) : null,
         };
+    }
+
+    /// <summary>Returns the application that the command reserves.</summary>
+    private string? FindApp()
+    {
+        // The units that use a rolled-back secret may belong to another application by now.
+        if (_undone?.Plan.App is { } rolledBack)
+        {
+            return rolledBack;
+        }
+
+        // Files that make no sense now may do so after the application's present deployment, so they wait for that too.
+        return _scope is null ? _request.App : _scope.App;
     }
 
     private (DeployScope?, string?) ScopeOf(Dictionary<string, StoredUnit> files)

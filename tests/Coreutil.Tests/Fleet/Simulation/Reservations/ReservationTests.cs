@@ -245,6 +245,18 @@ public sealed class ReservationTests : IDisposable
     }
 
     [Fact]
+    public void The_rollback_of_a_secret_waits_for_that_secret_and_not_for_the_application_of_a_new_job()
+    {
+        _fleet.Type($"secret set key {_fleet.Write("value", "one")}");
+        _fleet.Type(_fleet.Deploy("a", ("db", Text("db")), ("web", Text("v1", "Credential=key"))));
+        _fleet.Type($"secret set key {_fleet.Write("value", "two")}");
+        _fleet.Type("destroy a-web");
+        _fleet.Hold(_fleet.Deploy("b", ("job", Text("true", "Once=true\nCredential=key", "Type=oneshot\n")), ("web", Text("v1"))));
+
+        _fleet.Waits("rollback --app a", "has reserved the secret key");
+    }
+
+    [Fact]
     public void A_rollback_succeeds_although_a_returning_instance_has_no_room()
     {
         _fleet.Release(("web@", Text("v1", "Instances=3\nConflicts=web@*")));
