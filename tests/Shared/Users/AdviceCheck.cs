@@ -38,12 +38,23 @@ internal sealed partial class AdviceCheck(UserSession session, SeededRandom rand
             return;
         }
 
-        // The advice names the deadline, at which the preview ends by itself.
         var step = await session.RunAsync(chosen);
-        if (IsRefused(step) && !step.Output.Has($"there is no application '{PreviewUser.App}'"))
+        if (IsRefused(step) && !DestroysExpiredPreview(step))
         {
             session.Fail($"advice: '{chosen}' is refused");
         }
+    }
+
+    /// <summary>A preview with the short life can end by itself before the user pastes the advice, which names that deadline.</summary>
+    private bool DestroysExpiredPreview(Step step)
+    {
+        if (step.Order is not { Verb: "destroy", App: PreviewUser.App } || !step.Output.Has("there is no application"))
+        {
+            return false;
+        }
+
+        var deployments = session.Steps.SelectMany(one => one.Parts).Where(one => one.Order is { Verb: "deploy", App: PreviewUser.App });
+        return deployments.LastOrDefault(one => !IsRefused(one))?.Order.Arguments.Has($"--expire {PreviewUser.ShortLife} ") == true;
     }
 
     /// <summary>A deployment goes on after Ctrl-C, so its user looks at the history before an abort, as the advice says.</summary>

@@ -11,6 +11,7 @@ namespace Coreutil.Tests.Shared.Users;
 internal sealed partial class PreviewUser(UserSession session, IUserCluster cluster, SeededRandom random, AppFiles[] apps)
 {
     public const string App = "preview";
+    public const string ShortLife = "40s";
 
     private const int RemovalSeconds = 300;
 
@@ -81,7 +82,8 @@ internal sealed partial class PreviewUser(UserSession session, IUserCluster clus
         var secrets = SecretUse().Matches(text).Select(use => use.Groups[1].Value);
         var services = Connection().Matches(text).Select(use => $"{app.Name}-{use.Groups[1].Value}");
         string share = string.Concat(secrets.Union(services).Select(name => $" --share {name}")).Trim();
-        string options = $"--app {App} --prune --expire {random.Of("40s", "10h", "10h")} {random.Of(share, share, "", "--isolated")}";
+        string life = random.Of(ShortLife, "10h", "10h");
+        string options = $"--app {App} --prune --expire {life} {random.Of(share, share, "", "--isolated")}";
 
         // Some deployments stay under way, as when a pipeline is cancelled.
         return new("deploy", $"--wait {random.Of("1s", "1s", "1s", "1h")} --timeout 30s {options} {Folder}")

@@ -26,7 +26,7 @@ internal sealed class ResultCheck
         from old in release.Before.Units
         where release.Exit == 0 && rollback.Exit == 0 && release.Output.Has(" is done.") && release.Order.Arguments.Has("--app")
         where old.Owner == release.Order.App && old.Tag.IsService && release.Before.Runs(old)
-        where rollback.After.Find(old.Name) is not { IsLaunched: true } unit || unit.Tag != TagAfterRollback(old, release)
+        where rollback.After.Find(old.Name) is not { IsLaunched: true } unit || unit.Tag != TagAfterRollback(old, release, rollback)
         select $"back: {old.Name} is not as before the release";
 
     /// <summary>Returns what the machines have yet to do.</summary>
@@ -50,9 +50,10 @@ internal sealed class ResultCheck
     }
 
     /// <summary>An instance follows its template, also if a failed deployment had given it the release's file before.</summary>
-    private static Tag TagAfterRollback(ListedUnit old, Step release)
+    private static Tag TagAfterRollback(ListedUnit old, Step release, Step rollback)
     {
-        var template = release.Before.Units.FirstOrDefault(unit => unit.IsTemplate && old.IsInstanceOf(unit));
+        // A template that the release has created goes back to the file of most instances.
+        var template = release.Before.Units.Concat(rollback.After.Units).FirstOrDefault(unit => unit.IsTemplate && old.IsInstanceOf(unit));
         return template is not null && release.After.Find(template.Name)?.Tag == old.Tag ? template.Tag : old.Tag;
     }
 
