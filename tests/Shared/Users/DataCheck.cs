@@ -31,7 +31,7 @@ internal sealed class DataCheck
     /// <summary>Takes note of what the user has read.</summary>
     public void Read(string output, Sight sight)
     {
-        _namedVolumes.UnionWith(_newest.Keys.Where(data => output.Has($"volume:{data} of ")));
+        _namedVolumes.UnionWith(_newest.Keys.Where(data => output.Has($"volume:{data} of ") || output.Has($"Forgot volume:{data} ")));
 
         // The warning names the application in place of the destroyed unit, if that had one.
         var handedOver = sight.Starts.Where(start => output.Has($"={start.Data} has the data of the destroyed ")
