@@ -27,6 +27,10 @@ public static class AppRecords
     public static bool HasEnded(AppRecord app, RegistrySnapshot snapshot) =>
         (app.State != AppState.Live || app.IsPreview || app.GoodFiles.Count > 0) && !IsInUse(app, snapshot);
 
+    /// <summary>True if the application has pruned runs. It then stays until its destroy, also if a rollback has emptied it.</summary>
+    public static bool KeepsRuns(AppRecord app, RegistrySnapshot snapshot) =>
+        app is { Name.Length: > 0, PrunedRuns.Length: > 0 } && !HasEnded(app, snapshot);
+
     /// <summary>True if a later command has been applied since that of the plan.</summary>
     public static bool IsOvertaken(DeployPlan plan, RegistrySnapshot snapshot) =>
         snapshot.Apps.GetValueOrDefault(plan.App ?? "")?.Revision > plan.AppRevision;

@@ -54,7 +54,8 @@ public static class AppResults
 
         // A command writes the record before its deployment.
         bool isAwaited = snapshot.Tickets.Values.Any(ticket => ticket.Target?.App == app.Name);
-        if (recorded is [] && app.Previews is [] && !isAwaited && !AppRecords.IsInUse(app, snapshot))
+        bool isNeeded = AppRecords.IsInUse(app, snapshot) || AppRecords.KeepsRuns(app, snapshot);
+        if (recorded is [] && app.Previews is [] && !isAwaited && !isNeeded)
         {
             return null;
         }

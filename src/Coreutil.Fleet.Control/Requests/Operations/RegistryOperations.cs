@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Coreutil.Fleet.Admission;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Applications;
 using Coreutil.Fleet.Applications.Requests;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Engine;
@@ -137,7 +138,8 @@ public sealed class RegistryOperations(IRegistry registry, Func<CancellationToke
         var snapshot = await read(cancel);
         var units = snapshot.Jobs.Values.Where(job => job.App is not null).ToLookup(job => job.App!, job => job.Name);
         var previews = snapshot.Previews.Values.Where(preview => !preview.IsRemoved).Select(preview => preview.App);
-        var names = units.Select(app => app.Key).Union(previews);
+        var withRuns = snapshot.Apps.Values.Where(app => snapshot.IsMigrated && AppRecords.KeepsRuns(app, snapshot));
+        var names = units.Select(app => app.Key).Union(previews).Union(withRuns.Select(app => app.Name));
         return [.. names.Select(app => new AppEntry(app, [.. units[app]], snapshot.FindPreview(app), IdOf(app)))];
 
         string? IdOf(string app) => snapshot.IsMigrated && snapshot.Apps.GetValueOrDefault(app) is { State: not AppState.Ended } found

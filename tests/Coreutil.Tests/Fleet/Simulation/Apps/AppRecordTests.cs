@@ -34,6 +34,21 @@ public sealed class AppRecordTests : IDisposable
         Assert.Equal(runs, _fleet.Runs.Count(run => run.Unit == "a-migrate.service"));
     }
 
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public void An_application_that_a_rollback_has_emptied_keeps_its_runs_until_its_destroy(bool isDestroyed, int runs)
+    {
+        _fleet.Type(_fleet.Deploy("b", _web, _job));
+        _fleet.Type("rollback --app b --prune");
+        Forget();
+        _fleet.Type(isDestroyed ? "destroy --app b" : "apps");
+
+        _fleet.Type(_fleet.Deploy("b", _web, _job));
+
+        Assert.Equal(runs, _fleet.Runs.Count(run => run.Unit == "b-migrate.service"));
+    }
+
     [Fact]
     public void A_pruned_job_that_has_returned_runs_again_after_its_destroy()
     {
