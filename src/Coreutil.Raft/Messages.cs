@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Coreutil.Raft;
 
-/// <summary>A message to or from another member. Messages about reads have term 0, because they are valid in any term.</summary>
+/// <summary>A message to or from another member. Messages about reads are valid in any term.</summary>
 public abstract record Message(NodeId From, NodeId To, ulong Term)
 {
     /// <summary>RequestVote (Raft §5.2). A pre-vote (thesis §9.6) asks for the term after the sender's without entering it.</summary>
@@ -31,7 +31,11 @@ public abstract record Message(NodeId From, NodeId To, ulong Term)
     public sealed record AnswerHeartbeat(NodeId From, NodeId To, ulong Term, ulong ReadRound) : Message(From, To, Term);
 
     /// <summary>InstallSnapshot (Raft §7). The shell transfers the content. The receiver steps this message when the content is complete.</summary>
-    public sealed record InstallSnapshot(NodeId From, NodeId To, ulong Term, SnapshotMetadata Snapshot) : Message(From, To, Term);
+    public sealed record InstallSnapshot(NodeId From, NodeId To, ulong Term, SnapshotMetadata Snapshot) : Message(From, To, Term)
+    {
+        /// <summary>The terms of the entries that the snapshot covers. The shell transfers them beside the content.</summary>
+        public TermHistory Terms { get; init; } = TermHistory.Empty;
+    }
 
     /// <summary>The leader asks a caught-up member to stand for election at once (thesis §3.10).</summary>
     public sealed record TimeoutNow(NodeId From, NodeId To, ulong Term) : Message(From, To, Term);
@@ -44,5 +48,7 @@ public abstract record Message(NodeId From, NodeId To, ulong Term)
     /// <summary>Forwards reads to the leader. The sender's shell has chosen their ids.</summary>
     public sealed record RequestReadIndex(NodeId From, NodeId To, ImmutableArray<ulong> Requests) : Message(From, To, 0);
 
-    public sealed record AnswerReadIndex(NodeId From, NodeId To, ulong Index, ImmutableArray<ulong> Requests) : Message(From, To, 0);
+    /// <param name="Term">The term of the leader, and so that of the entry at <paramref name="Index"/>.</param>
+    public sealed record AnswerReadIndex(NodeId From, NodeId To, ulong Index, ImmutableArray<ulong> Requests, ulong Term = 0)
+        : Message(From, To, Term);
 }

@@ -19,6 +19,12 @@ internal sealed class Progress(NodeId id, ulong next)
     private readonly Queue<(ulong LastIndex, long Bytes)> _inflight = [];
     private long _inflightBytes;
 
+    /// <summary>The rest of the pause after a snapshot. While one is on its way, the time until the leader asks for it again.</summary>
+    private int _ticksUntilSnapshot;
+
+    /// <summary>Doubles with each snapshot that does not bring the member forward.</summary>
+    private int _snapshotPause;
+
     public NodeId Id => id;
 
     /// <summary>The member has the leader's log up to this index on its disk.</summary>
@@ -45,11 +51,16 @@ internal sealed class Progress(NodeId id, ulong next)
     /// <summary>The newest round of reads that the member has confirmed.</summary>
     public ulong ReadRound { get; set; }
 
+    /// <summary>A member that does not answer gets none, because it would be lost.</summary>
+    public bool MayGetSnapshot => IsActive && _ticksUntilSnapshot == 0;
+
+    public void Tick() => _ticksUntilSnapshot = Math.Max(0, _ticksUntilSnapshot - 1);
+
     public bool IsPaused(RaftConfig config) => Mode switch
     {
         ReplicationMode.Probe => IsProbeSent,
         ReplicationMode.Replicate => _inflight.Count >= config.MaximumInflightMessages || _inflightBytes >= config.MaximumInflightBytes,
-        _ => true,
+        _ => _ticksUntilSnapshot > 0,
     };
 
     public void OnSent(ulong lastIndex, long bytes, bool hasEntries, ulong commit)
@@ -68,17 +79,27 @@ internal sealed class Progress(NodeId id, ulong next)
         }
     }
 
-    public void OnSnapshotSent(ulong index)
+    public void OnSnapshotSent(ulong index, RaftConfig config)
     {
-        Reset(ReplicationMode.Snapshot);
-        PendingSnapshot = index;
+        _ticksUntilSnapshot = config.LongestSnapshotWaitTicks;
+
+        // After a repeated request the first snapshot may still arrive, so the entries after that one must stay.
+        if (Mode != ReplicationMode.Snapshot)
+        {
+            Reset(ReplicationMode.Snapshot);
+            PendingSnapshot = index;
+        }
     }
 
     /// <summary>The member has acknowledged the log up to <paramref name="index"/>. False if the leader knew that already.</summary>
     public bool OnAccepted(ulong index, ulong firstHeld)
     {
         bool isNews = index > Match;
-        Match = Math.Max(Match, index);
+        if (isNews)
+        {
+            (Match, _ticksUntilSnapshot, _snapshotPause) = (index, 0, 0);
+        }
+
         Next = Math.Max(Next, index + 1);
         while (_inflight.TryPeek(out var oldest) && oldest.LastIndex <= index)
         {
@@ -140,15 +161,17 @@ internal sealed class Progress(NodeId id, ulong next)
         }
     }
 
-    public void OnSnapshotReported(bool isInstalled)
+    public void OnSnapshotReported(bool isInstalled, RaftConfig config)
     {
         if (Mode == ReplicationMode.Snapshot)
         {
             ulong pending = isInstalled ? PendingSnapshot : 0;
             Reset(ReplicationMode.Probe);
             Next = Math.Max(Match, pending) + 1;
+            _snapshotPause = Math.Min(Math.Max(2 * _snapshotPause, config.ElectionTicks), config.LongestSnapshotWaitTicks);
+            _ticksUntilSnapshot = _snapshotPause;
 
-            // Wait for the next heartbeat answer before sending again, because a snapshot is expensive.
+            // The member's own answer is probably on its way, so the next probe waits for a heartbeat.
             IsProbeSent = true;
         }
     }

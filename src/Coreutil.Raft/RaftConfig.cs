@@ -10,6 +10,15 @@ public sealed record RaftConfig(NodeId Id)
 
     public int HeartbeatTicks { get; init; } = 1;
 
+    /// <summary>The longest pause after a failed snapshot, and the time after which a leader asks again for one without a result.</summary>
+    public int LongestSnapshotWaitTicks { get; init; } = 600;
+
+    /// <summary>
+    /// Returns the lowest term that this member may stand for. A shell that takes it from its clock keeps the terms rising although disks
+    /// go back in time. They would otherwise repeat forgotten terms, in which other members have other entries.
+    /// </summary>
+    public Func<ulong> LowestTerm { get; init; } = () => 0;
+
     /// <summary>The maximum size of the entries in one Append. A single larger entry is still sent.</summary>
     public int MaximumMessageBytes { get; init; } = 1 << 20;
 

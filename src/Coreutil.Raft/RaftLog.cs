@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace Coreutil.Raft;
 
 /// <summary>The entries in memory. Older ones were compacted. The entries are consecutive, and their terms never fall.</summary>
-internal sealed class RaftLog(LogPosition start)
+internal sealed class RaftLog(LogPosition start, TermHistory terms)
 {
     private readonly List<Entry> _entries = [];
     private (ulong After, ulong Through, ImmutableArray<Entry> Entries) _lastSlice = (0, 0, []);
@@ -14,11 +14,19 @@ internal sealed class RaftLog(LogPosition start)
 
     public LogPosition Last => _entries.Count > 0 ? _entries[^1].Position : Start;
 
+    /// <summary>The terms of the entries, also of the compacted ones.</summary>
+    public TermHistory Terms { get; private set; } = terms.Through(start);
+
     public void Append(Entry entry)
     {
         if (entry.Index != Last.Index + 1 || entry.Term < Last.Term)
         {
             throw new RaftException($"entry {entry.Index} of term {entry.Term} cannot follow entry {Last.Index} of term {Last.Term}");
+        }
+
+        if (entry.Term != Last.Term)
+        {
+            Terms = Terms.With(entry.Position);
         }
 
         _entries.Add(entry);
@@ -94,6 +102,7 @@ internal sealed class RaftLog(LogPosition start)
         int kept = (int)(index - Start.Index - 1);
         _entries.RemoveRange(kept, _entries.Count - kept);
         _lastSlice = (0, 0, []);
+        Terms = Terms.Through(Last);
     }
 
     /// <summary>
@@ -125,10 +134,11 @@ internal sealed class RaftLog(LogPosition start)
     }
 
     /// <summary>Removes all entries after a snapshot was installed.</summary>
-    public void Reset(LogPosition start)
+    public void Reset(LogPosition start, TermHistory terms)
     {
         _entries.Clear();
         _lastSlice = (0, 0, []);
         Start = start;
+        Terms = terms.Through(start);
     }
 }

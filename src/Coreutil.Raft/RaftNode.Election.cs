@@ -44,7 +44,8 @@ public sealed partial class RaftNode
     /// Whether this member may stand for election. It must be a voter and must have applied all membership changes that it knows to be committed. Otherwise it
     /// could count the votes of a membership that is two changes old (README.md).
     /// </summary>
-    private bool CanCampaign => Members.IsVoter(Id) && Loss is null && _unpersistedSnapshot is null && !HasUnappliedChange();
+    private bool CanCampaign =>
+        Members.IsVoter(Id) && Loss is null && !HasDiverged && _unpersistedSnapshot is null && !HasUnappliedChange();
 
     private bool HearsLeader => Leader is not null && (Role == RaftRole.Leader || _ticksSinceLeader < _config.ElectionTicks);
 
@@ -91,7 +92,9 @@ public sealed partial class RaftNode
     private void BecomeCandidate(bool isTransfer)
     {
         Role = RaftRole.Candidate;
-        EnterTerm(Term + 1);
+
+        // A lone voter has nobody to disagree with.
+        EnterTerm(Members.Voters.Length > 1 ? Math.Max(Term + 1, _config.LowestTerm()) : Term + 1);
         _votedFor = Id;
         StandForElection(Term, isPreVote: false, isTransfer);
     }
@@ -118,7 +121,8 @@ public sealed partial class RaftNode
     private void OnRequestVote(Message.RequestVote request)
     {
         bool isFree = _votedFor == request.From || (_votedFor is null && Leader is null) || (request.IsPreVote && request.Term > Term);
-        bool isGranted = isFree && Loss is null && request.LastEntry.IsAtLeast(_log.Last);
+        bool coversLoss = Loss?.IsHeldBy(request.From, request.LastEntry) != false;
+        bool isGranted = isFree && coversLoss && request.LastEntry.IsAtLeast(_log.Last);
         if (isGranted && !request.IsPreVote)
         {
             _votedFor = request.From;
@@ -129,11 +133,8 @@ public sealed partial class RaftNode
         AnswerVote(request, isGranted);
     }
 
-    private void AnswerVote(Message.RequestVote request, bool isGranted)
-    {
-        var commit = new LogPosition(_log.TermAt(CommitIndex) ?? 0, CommitIndex);
-        Send(new Message.AnswerVote(Id, request.From, isGranted ? request.Term : Term, request.IsPreVote, isGranted, commit));
-    }
+    private void AnswerVote(Message.RequestVote request, bool isGranted) =>
+        Send(new Message.AnswerVote(Id, request.From, isGranted ? request.Term : Term, request.IsPreVote, isGranted, Committed));
 
     /// <summary>Takes over the commit index of another member if this log has the same entry there. The logs then agree up to that entry (Raft §5.3).</summary>
     private void LearnCommit(LogPosition commit)
@@ -151,7 +152,8 @@ public sealed partial class RaftNode
             : Role == RaftRole.Candidate;
         if (isExpected)
         {
-            CountVote(answer.From, answer.IsGranted);
+            // As the leader, this member would stop a voter whose committed entries it lacks.
+            CountVote(answer.From, answer.IsGranted && !ProvablyLacks(answer.Commit));
         }
     }
 

@@ -74,8 +74,8 @@ public sealed partial class RaftNode
     /// <summary>The transport calls this method if it could not deliver a message. Other messages to the same member are probably lost too.</summary>
     public void ReportUnreachable(NodeId member) => PeerOf(member)?.OnUnreachable();
 
-    /// <summary>The transport must call this method once for every <see cref="Message.InstallSnapshot"/>, after it was delivered or has failed.</summary>
-    public void ReportSnapshot(NodeId member, bool isDelivered) => PeerOf(member)?.OnSnapshotReported(isDelivered);
+    /// <summary>The transport calls this method when the transfer of a <see cref="Message.InstallSnapshot"/> has ended.</summary>
+    public void ReportSnapshot(NodeId member, bool isDelivered) => PeerOf(member)?.OnSnapshotReported(isDelivered, _config);
 
     private ProposalStatus Propose(Proposal proposal)
     {
@@ -241,6 +241,7 @@ public sealed partial class RaftNode
 
     private void TickLeader()
     {
+        _peers.ForEach(peer => peer.Tick());
         if (_transferTarget is not null && ++_ticksSinceTransfer >= _config.ElectionTicks)
         {
             _transferTarget = null;

@@ -39,6 +39,17 @@ public sealed partial class RaftNode
         }
     }
 
+    private void OnAnswerReadIndex(Message.AnswerReadIndex answer)
+    {
+        if (Contradicts(answer))
+        {
+            Diverge();
+            return;
+        }
+
+        _readStates.AddRange(answer.Requests.Select(id => new ReadState(id, answer.Index)));
+    }
+
     /// <summary>A leader confirms one round of reads at a time, so that many reads cost no more messages than one. A follower forwards its reads.</summary>
     private void StartReadRound()
     {
@@ -83,7 +94,7 @@ public sealed partial class RaftNode
             }
             else
             {
-                Send(new Message.AnswerReadIndex(Id, reads.Key, _readIndexOfRound, [.. reads]));
+                Send(new Message.AnswerReadIndex(Id, reads.Key, _readIndexOfRound, [.. reads], Term));
             }
         }
 

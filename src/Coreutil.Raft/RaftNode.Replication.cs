@@ -47,15 +47,14 @@ public sealed partial class RaftNode
     /// <summary>The log does not continue the newest snapshot, so that one cannot bring a member up to date.</summary>
     private bool IsSnapshotOutdated => _snapshot.Index < _log.Start.Index;
 
-    private bool WaitsForSnapshot(Progress peer) => peer.IsActive && peer.Mode != ReplicationMode.Snapshot && peer.Next <= _log.Start.Index;
+    private bool WaitsForSnapshot(Progress peer) => peer.MayGetSnapshot && peer.Next <= _log.Start.Index;
 
     private void SendSnapshot(Progress peer)
     {
-        // Do not send a snapshot to a member that does not answer, because it would be lost.
-        if (peer.IsActive && !IsSnapshotOutdated)
+        if (peer.MayGetSnapshot && !IsSnapshotOutdated)
         {
-            SendEarly(new Message.InstallSnapshot(Id, peer.Id, Term, _snapshot));
-            peer.OnSnapshotSent(_snapshot.Index);
+            SendEarly(new Message.InstallSnapshot(Id, peer.Id, Term, _snapshot) { Terms = CommittedTerms });
+            peer.OnSnapshotSent(_snapshot.Index, _config);
         }
     }
 
@@ -92,10 +91,21 @@ public sealed partial class RaftNode
 
     private void OnAppend(Message.Append append)
     {
+        if (FindContradiction(append) is { } contradiction)
+        {
+            // A leader that has not committed that entry may still give way to one that has this member's entries.
+            if (contradiction.Index <= append.Commit)
+            {
+                Diverge();
+            }
+
+            return;
+        }
+
+        ulong last = append.Previous.Index + (ulong)append.Entries.Length;
         if (append.Previous.Index < CommitIndex)
         {
-            // The Append is outdated. Committed entries agree already.
-            AcceptAppend(append.From, CommitIndex);
+            AcceptCommitted(append.From, last);
             return;
         }
 
@@ -121,20 +131,19 @@ public sealed partial class RaftNode
             _log.Append(entry);
         }
 
-        ulong last = append.Previous.Index + (ulong)append.Entries.Length;
         CommitIndex = Math.Max(CommitIndex, Math.Min(append.Commit, last));
         AcceptAppend(append.From, last);
     }
 
     private void AcceptAppend(NodeId leader, ulong index) => Send(new Message.AnswerAppend(Id, leader, Term, index, IsRejected: false, default));
 
+    /// <summary>Acknowledges the committed entries, as far as they are known to be the leader's too.</summary>
+    /// <param name="compared">The last entry that the leader's message has shown.</param>
+    private void AcceptCommitted(NodeId leader, ulong compared) =>
+        AcceptAppend(leader, HasCommittedInTerm ? CommitIndex : Math.Min(compared, CommitIndex));
+
     private void ReplaceFrom(ulong index)
     {
-        if (index <= CommitIndex)
-        {
-            throw new RaftException($"the leader of term {Term} has another entry {index} than the one committed here");
-        }
-
         _log.TruncateFrom(index);
         _persistedIndex = Math.Min(_persistedIndex, index - 1);
     }
@@ -150,7 +159,7 @@ public sealed partial class RaftNode
                 throw new RaftException(
                     $"entry {commit.Index} of term {commit.Term} was acknowledged by this member and is not in its log, "
                     + $"which ends at {_log.Last.Index}: its disk has lost the entry; "
-                    + "remove the member from the cluster, move its data directory aside, and add it again")
+                    + "check that disk, and start the member again, which then gets the entries from the others")
                 {
                     Loss = new(Term, heartbeat.From, commit.Index),
                 };
@@ -164,19 +173,25 @@ public sealed partial class RaftNode
 
     private void OnInstallSnapshot(Message.InstallSnapshot install)
     {
+        if (Contradicts(install))
+        {
+            Diverge();
+            return;
+        }
+
         var snapshot = install.Snapshot;
         if (snapshot.Index > CommitIndex)
         {
             CommitIndex = snapshot.Index;
             if (!_log.Has(snapshot.Position))
             {
-                _log.Reset(snapshot.Position);
+                _log.Reset(snapshot.Position, install.Terms);
                 _persistedIndex = snapshot.Index;
                 _unpersistedSnapshot = snapshot;
             }
         }
 
-        AcceptAppend(install.From, CommitIndex);
+        AcceptCommitted(install.From, snapshot.Index);
     }
 
     private void OnAnswerAppend(Message.AnswerAppend answer)

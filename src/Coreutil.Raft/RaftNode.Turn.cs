@@ -79,13 +79,17 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// The leader may have counted acknowledgements after the entry that it has named. A committed entry of the present term comes after
-    /// all of those, and the leader of the loss itself sends nothing that leaves them out.
+    /// A later leader has all lost entries, and they come before its own. If the term of the loss is unknown, only a committed entry of
+    /// the present term shows that.
     /// </summary>
     private bool HasRegained(LogLoss loss)
     {
-        ulong onDisk = Math.Min(CommitIndex, _persistedIndex);
-        return _unpersistedSnapshot is null && onDisk >= loss.Index && _log.TermAt(onDisk) == Term;
+        if (_unpersistedSnapshot is not null)
+        {
+            return false;
+        }
+
+        return loss.Term > 0 ? _log.TermAt(_persistedIndex) > loss.Term : _log.TermAt(Math.Min(CommitIndex, _persistedIndex)) == Term;
     }
 
     private Ready Gather()

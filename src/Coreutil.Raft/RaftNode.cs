@@ -32,12 +32,15 @@ public sealed partial class RaftNode
     /// <param name="snapshot">The position of the state machine at the start, and the members at that position.</param>
     /// <param name="entries">The entries after the snapshot.</param>
     /// <param name="loss">That of an earlier <see cref="RaftException"/>, until <see cref="Loss"/> has become null.</param>
+    /// <param name="terms">The last persisted <see cref="CommittedTerms"/>.</param>
+    /// <param name="hasDiverged">An earlier run has ended with <see cref="HasDiverged"/>.</param>
     public RaftNode(
-        RaftConfig config, Random random, HardState state, SnapshotMetadata snapshot, IEnumerable<Entry> entries, LogLoss? loss = null)
+        RaftConfig config, Random random, HardState state, SnapshotMetadata snapshot, IEnumerable<Entry> entries, LogLoss? loss = null,
+        TermHistory? terms = null, bool hasDiverged = false)
     {
         _config = config;
         _random = random;
-        _log = new RaftLog(snapshot.Position);
+        _log = new RaftLog(snapshot.Position, terms ?? TermHistory.Empty);
         foreach (var entry in entries)
         {
             _log.Append(entry);
@@ -52,10 +55,11 @@ public sealed partial class RaftNode
         Term = state.Term;
         _votedFor = state.VotedFor;
         Loss = loss;
-        if (loss?.Term > Term)
+        HasDiverged = hasDiverged;
+        if (loss?.Term >= Term)
         {
-            // The disk has lost the term too, and perhaps a vote in it.
-            (Term, _votedFor) = (loss.Term, loss.Leader);
+            // The leader of that term believes that this member has the entries. A later term ends its leadership, and that belief.
+            (Term, _votedFor) = (loss.Term + 1, Id);
         }
 
         CommitIndex = Math.Max(state.Commit, snapshot.Index);
@@ -77,7 +81,7 @@ public sealed partial class RaftNode
 
     public ulong CommitIndex { get; private set; }
 
-    /// <summary>While this is not null, the member neither votes nor stands, because its log lacks what it has promised.</summary>
+    /// <summary>While this is not null, the member does not stand, and votes only for a candidate that has the lost entries.</summary>
     public LogLoss? Loss { get; private set; }
 
     /// <summary>The last entry that the shell has reported as applied.</summary>
@@ -111,14 +115,21 @@ public sealed partial class RaftNode
         {
             TickLeader();
         }
-        else if (++_ticksSinceLeader >= _electionTimeout && CanCampaign)
+        else if (++_ticksSinceLeader >= _electionTimeout)
         {
+            // A member that may not stand gives the silent leader up too.
+            Leader = null;
             Campaign();
         }
     }
 
     public void Step(Message message)
     {
+        if (HasDiverged)
+        {
+            return;
+        }
+
         switch (message)
         {
             case Message.Propose propose:
@@ -128,7 +139,7 @@ public sealed partial class RaftNode
                 OnRequestReadIndex(request);
                 return;
             case Message.AnswerReadIndex answer:
-                _readStates.AddRange(answer.Requests.Select(id => new ReadState(id, answer.Index)));
+                OnAnswerReadIndex(answer);
                 return;
             case Message.AnswerVote answer:
                 LearnCommit(answer.Commit);

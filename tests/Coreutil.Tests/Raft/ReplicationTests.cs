@@ -304,23 +304,6 @@ public sealed class ReplicationTests
         Assert.False(leader.NeedsSnapshot);
     }
 
-    [Fact]
-    public void A_lost_snapshot_is_sent_again_when_the_member_answers()
-    {
-        var leader = Leader(members: 3, Log(1, 1), config: new RaftConfig(Id(1)) { EntriesKeptBehindSnapshot = 0 });
-        leader.Turn();
-        leader.Acknowledge(2, 3);
-        leader.Turn();
-        leader.Compact(leader.Applied);
-        leader.Step(new Message.AnswerAppend(Id(3), Id(1), leader.Term, 2, IsRejected: true, default));
-        Assert.Single(leader.Turn().OfType<Message.InstallSnapshot>());
-
-        leader.ReportSnapshot(Id(3), isDelivered: false);
-        Assert.Empty(leader.Turn().OfType<Message.InstallSnapshot>());
-        leader.Step(new Message.AnswerHeartbeat(Id(3), Id(1), leader.Term, 0));
-        Assert.Single(leader.Turn().OfType<Message.InstallSnapshot>());
-    }
-
     // §7: «if the follower receives a snapshot that describes a prefix of its log …, entries following the snapshot are still valid».
     [Fact]
     public void A_snapshot_of_existing_entries_only_commits_them()
@@ -513,7 +496,7 @@ public sealed class ReplicationTests
     [Fact]
     public void Entries_are_consecutive()
     {
-        var log = new RaftLog(new LogPosition(2, 5));
+        var log = new RaftLog(new LogPosition(2, 5), TermHistory.Empty);
         Assert.Throws<RaftException>(() => log.Append(new Entry(7, 2, EntryKind.Command, default)));
         Assert.Throws<RaftException>(() => log.Append(new Entry(6, 1, EntryKind.Command, default)));
     }

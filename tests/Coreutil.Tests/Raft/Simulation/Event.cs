@@ -17,7 +17,8 @@ internal abstract record Event
 
     public sealed record Saved(NodeId Member, int Life) : Event;
 
-    public sealed record ReportSnapshot(NodeId Member, int Life, NodeId To, bool IsDelivered) : Event;
+    /// <summary>Work of another thread of the member.</summary>
+    public sealed record Continue(NodeId Member, int Life, Action Action) : Event;
 
     public sealed record Restart(NodeId Member, int Life) : Event;
 

@@ -4,7 +4,7 @@ namespace Coreutil.Tests.Raft.Simulation;
 
 /// <summary>
 /// The properties of Raft figure 3, and the rule that acknowledged entries are on the disks of a majority. They are checked at every step against all earlier
-/// steps.
+/// steps. After a restore of most disks only log matching remains, and <see cref="Timelines"/> takes over.
 /// </summary>
 internal sealed class Invariants(World world)
 {
@@ -13,12 +13,18 @@ internal sealed class Invariants(World world)
     private readonly Dictionary<LogPosition, (Entry Entry, ulong PreviousTerm)> _entries = [];
     private readonly List<(ulong Term, ulong CommittedInTerm)> _committed = [(0, 0)];
     private readonly List<(Entry? Entry, ulong Hash)> _applied = [(null, 0)];
+    private readonly HashSet<long> _done = [];
 
     public ulong CommittedIndex => (ulong)_committed.Count - 1;
 
     /// <summary>Raft §5.2: a term has at most one leader. §5.4: this leader has all entries that were committed in earlier terms.</summary>
     public void OnLeader(RaftNode node)
     {
+        if (world.Timelines.IsRestored)
+        {
+            return;
+        }
+
         if (!_leaders.TryAdd(node.Term, node.Id) && _leaders[node.Term] != node.Id)
         {
             throw new SimulationFailure("election safety", $"{_leaders[node.Term]} and {node.Id} lead in term {node.Term}");
@@ -39,6 +45,11 @@ internal sealed class Invariants(World world)
     /// <summary>Raft §5.2: a member votes for one candidate in a term.</summary>
     public void OnVote(Message.AnswerVote answer)
     {
+        if (world.Timelines.IsRestored)
+        {
+            return;
+        }
+
         if (answer is { IsGranted: true, IsPreVote: false } && !_votes.TryAdd((answer.From, answer.Term), answer.To) && _votes[(answer.From, answer.Term)] != answer.To)
         {
             throw new SimulationFailure("election safety", $"{answer.From} votes in term {answer.Term} for {_votes[(answer.From, answer.Term)]} and {answer.To}");
@@ -75,6 +86,11 @@ internal sealed class Invariants(World world)
     /// </summary>
     public void OnCommit(RaftNode node, ulong before)
     {
+        if (world.Timelines.IsRestored)
+        {
+            return;
+        }
+
         bool isFirst = false;
         for (ulong index = before + 1; index <= node.CommitIndex; index++)
         {
@@ -109,9 +125,18 @@ internal sealed class Invariants(World world)
     /// <summary>Raft §5.4.3: all members apply the same entry at an index, and reach the same state by it.</summary>
     public void OnApply(NodeId member, Entry entry, ulong hash)
     {
+        if (world.Timelines.IsRestored)
+        {
+            return;
+        }
+
         if (entry.Index == (ulong)_applied.Count)
         {
             _applied.Add((entry, hash));
+            if (entry.Kind == EntryKind.Command && !_done.Add(RegisterOperation.Decode(entry.Payload.Span).Id))
+            {
+                throw new SimulationFailure("at most once", $"{member} applies an operation again, as entry {entry.Index}");
+            }
         }
         else if (entry.Index > (ulong)_applied.Count)
         {
@@ -128,7 +153,7 @@ internal sealed class Invariants(World world)
     /// <summary>Compares the state of a member after it has applied an entry or installed a snapshot.</summary>
     public void OnState(NodeId member, ulong index, ulong hash)
     {
-        if (index >= (ulong)_applied.Count || _applied[(int)index].Hash != hash)
+        if (!world.Timelines.IsRestored && (index >= (ulong)_applied.Count || _applied[(int)index].Hash != hash))
         {
             throw new SimulationFailure("state machine safety", $"{member} has another state at index {index} than the others");
         }

@@ -64,4 +64,7 @@ internal enum Mistake
 
     /// <summary>README.md of Coreutil.Raft: a member that has noticed the loss of entries must remember that after its restart.</summary>
     ForgetTheLoss,
+
+    /// <summary>README.md of Coreutil.Raft: without the terms below a snapshot, it can replace committed entries.</summary>
+    ForgetTheTermsOfASnapshot,
 }

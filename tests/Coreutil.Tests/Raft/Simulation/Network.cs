@@ -11,7 +11,8 @@ internal sealed class Network(World world)
 
     public void Heal() => _cut.Clear();
 
-    public void Send(Message message, RegisterSnapshot? content, int senderLife, bool isHealed)
+    /// <summary>False if the message is lost.</summary>
+    public bool Send(Message message, RegisterSnapshot? content, int senderLife, bool isHealed)
     {
         var (plan, random) = (world.Plan, world.Random);
         bool isLost = _cut.Contains((message.From, message.To)) || (!isHealed && random.Chance(plan.DropPercent));
@@ -31,10 +32,7 @@ internal sealed class Network(World world)
             world.Trace($"{message.From}->{message.To} {Describe(message)}{(isLost ? " LOST" : "")}");
         }
 
-        if (content is not null)
-        {
-            world.At(isLost ? 5 * World.Tick : World.Tick, new Event.ReportSnapshot(message.From, senderLife, message.To, !isLost));
-        }
+        return !isLost;
     }
 
     private static string Describe(Message message) => message switch

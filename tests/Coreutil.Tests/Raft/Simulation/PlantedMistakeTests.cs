@@ -9,8 +9,11 @@ public sealed class PlantedMistakeTests(ITestOutputHelper output)
     private static readonly Dictionary<Mistake, int> _firstSeeds = new()
     {
         [Mistake.SnapshotForgetsTheMembers] = 548,
-        [Mistake.TakeProposalsOfAnOldTerm] = 489,
-        [Mistake.TrustThePageCache] = 431,
+        [Mistake.TakeProposalsOfAnOldTerm] = 535,
+        [Mistake.TrustThePageCache] = 733,
+        [Mistake.CommitAnOldTermByCounting] = 2582,
+        [Mistake.KeepEntriesUnderAnInstalledSnapshot] = 373,
+        [Mistake.ForgetTheTermsOfASnapshot] = 686,
     };
 
     public static TheoryData<string> Mistakes => [.. Enum.GetNames<Mistake>().Where(name => name != nameof(Mistake.None))];
@@ -21,7 +24,7 @@ public sealed class PlantedMistakeTests(ITestOutputHelper output)
     public void A_planted_mistake_is_detected(string name)
     {
         var mistake = Enum.Parse<Mistake>(name);
-        for (int seed = _firstSeeds.GetValueOrDefault(mistake, 1); seed <= SeedsAtMost; seed++)
+        foreach (int seed in Enumerable.Range(_firstSeeds.GetValueOrDefault(mistake, 1), SeedsAtMost))
         {
             // A cluster that only stops does not count, because any test would notice it.
             if (World.Run(SimulationPlan.Of(seed), mistake) is { Invariant: not "liveness" } caught)

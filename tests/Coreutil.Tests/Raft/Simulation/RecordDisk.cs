@@ -11,6 +11,9 @@ internal sealed class RecordDisk(Mistake mistake, bool isLying) : IMemberDisk
 
     public RegisterSnapshot Snapshot => _image.Snapshot;
 
+    /// <summary>Returns another disk with the synced data.</summary>
+    public RecordDisk Copy() => new(mistake, isLying) { _image = _image.Copy() };
+
     public void Write(DiskBatch batch) => _unsynced.Enqueue(batch);
 
     public void Sync()

@@ -47,7 +47,7 @@ internal static class Shrinker
             plan with { LatePercent = 0 },
             plan with { SnapshotEvery = 0 },
             plan with { UsesRealLog = false },
-            plan with { Clients = plan.Clients - 1 },
+            plan with { Clients = Math.Max(0, plan.Clients - 1) },
             plan with { OperationsPerClient = plan.OperationsPerClient / 2 },
             plan with { KeysUsed = 1 },
             plan with { MaximumMessageBytes = 1 << 20 },

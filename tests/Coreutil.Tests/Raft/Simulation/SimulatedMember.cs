@@ -9,8 +9,11 @@ internal sealed class SimulatedMember
 {
     private readonly World _world;
     private MistakenWire _wire;
-    private readonly Dictionary<ulong, RegisterOperation> _reads = [];
-    private readonly List<(ulong Index, RegisterOperation Operation)> _confirmedReads = [];
+    private SnapshotLine? _snapshots;
+    private (RecordDisk Disk, TermHistory Terms)? _image;
+    private TermHistory _savedTerms = TermHistory.Empty;
+    private readonly Dictionary<ulong, Read> _reads = [];
+    private readonly List<(ulong Index, Read Read)> _confirmedReads = [];
     private readonly Dictionary<long, (RegisterOperation Operation, ulong Term)> _proposals = [];
     private readonly Dictionary<ulong, RegisterSnapshot> _arrived = [];
     private RegisterMap _registers = new(RegisterSnapshot.Empty);
@@ -21,7 +24,8 @@ internal sealed class SimulatedMember
     private byte[] _lastPayload = [];
     private RaftRole _seenRole;
     private ulong _seenTerm;
-    private ulong _seenCommit;
+    private LogPosition _seenCommit;
+    private LogPosition _applied;
     private ulong _appliedTerm;
     private ulong _durableTerm;
 
@@ -35,7 +39,7 @@ internal sealed class SimulatedMember
 
     public NodeId Id { get; }
 
-    public IMemberDisk Disk { get; }
+    public IMemberDisk Disk { get; private set; }
 
     /// <summary>Null while the process is down.</summary>
     public RaftNode? Node { get; private set; }
@@ -48,6 +52,18 @@ internal sealed class SimulatedMember
     public int SlowDisk { get; set; } = 1;
 
     public long PausedUntil { get; set; }
+
+    public long HasNoRoomUntil { get; set; }
+
+    public bool HasImage => _image is not null;
+
+    /// <summary>The life that began with the restore of the image. Messages of earlier ones are lost.</summary>
+    public int RestoredLife { get; private set; }
+
+    /// <summary>It outlasts a crash.</summary>
+    public bool HasDiverged { get; private set; }
+
+    public LogPosition Committed => _seenCommit;
 
     /// <summary>The member stays down, because it was removed or keeps noticing that its disk has lost acknowledged data.</summary>
     public bool IsRetired { get; set; }
@@ -67,8 +83,11 @@ internal sealed class SimulatedMember
         _appliedMeanwhile = 0;
         _registers = new RegisterMap(content.Snapshot);
         var loss = _world.Mistake == Mistake.ForgetTheLoss ? null : Loss;
-        Node = new RaftNode(_world.ConfigOf(Id), _world.Random, content.State, content.Snapshot.Metadata, content.Entries, loss);
-        (_seenRole, _seenTerm, _seenCommit) = (RaftRole.Follower, Node.Term, content.Snapshot.Metadata.Index);
+        var start = content.Snapshot.Metadata;
+        var terms = _world.Mistake == Mistake.ForgetTheTermsOfASnapshot ? TermHistory.Empty : _savedTerms;
+        Node = new RaftNode(_world.ConfigOf(Id), _world.Random, content.State, start, content.Entries, loss, terms, HasDiverged);
+        _snapshots = new(_world, this);
+        (_seenRole, _seenTerm, _seenCommit, _applied) = (RaftRole.Follower, Node.Term, start.Position, start.Position);
         (_appliedTerm, _durableTerm) = (0, Node.Term);
         _world.Trace($"{Id} starts: term {Node.Term}, commit {Node.CommitIndex}, snapshot {content.Snapshot.Metadata.Index}, last {Node.LastEntry.Index}, members [{Node.Members}]");
         _world.At(TickLength, new Event.Tick(Id, Life));
@@ -91,6 +110,16 @@ internal sealed class SimulatedMember
         Disk.Kill();
     }
 
+    public void TakeImage() => _image = Disk is RecordDisk disk ? (disk.Copy(), _savedTerms) : null;
+
+    public void RestoreImage()
+    {
+        _world.Trace($"{Id} goes back to its image");
+        End();
+        (Disk, _savedTerms) = _image!.Value;
+        (HasLied, RestoredLife) = (true, Life);
+    }
+
     public void OnTick()
     {
         Node!.Tick();
@@ -103,6 +132,11 @@ internal sealed class SimulatedMember
         if (content is not null)
         {
             _arrived[content.Metadata.Index] = content;
+        }
+
+        if (message is Message.InstallSnapshot install && _world.Mistake == Mistake.ForgetTheTermsOfASnapshot)
+        {
+            message = install with { Terms = TermHistory.Empty };
         }
 
         Node!.Step(_wire.Received(message));
@@ -143,7 +177,7 @@ internal sealed class SimulatedMember
                 return false;
             }
 
-            _reads.Add(request, operation);
+            _reads.Add(request, new(operation, _world.Timelines.Truth));
         }
         else
         {
@@ -261,6 +295,7 @@ internal sealed class SimulatedMember
 
     private void Persist(Ready ready)
     {
+        _savedTerms = ready.Snapshot is null ? _savedTerms : Node!.CommittedTerms;
         Disk.Write(new DiskBatch(ready.Snapshot is { } installed ? _arrived[installed.Index] : null, ready.HardState, ready.Entries));
         if (_world.Mistake == Mistake.AnswerBeforePersist)
         {
@@ -301,6 +336,7 @@ internal sealed class SimulatedMember
         if (ready.Snapshot is { } installed)
         {
             _registers = new RegisterMap(_arrived[installed.Index]);
+            _applied = installed.Position;
             if (_world.Mistake != Mistake.RepeatWhatASnapshotMayHold)
             {
                 _proposals.Clear();
@@ -321,7 +357,8 @@ internal sealed class SimulatedMember
         {
             Apply(_wire.ToApply(ready).Skip(_appliedMeanwhile));
             Node!.Advance(ready);
-            Loss = Node.Loss is null && Node.CommitIndex >= Loss?.Index ? null : Loss;
+            bool mayHaveRegained = _world.Mistake != Mistake.ForgetTheLoss || Node.CommitIndex >= Loss?.Index;
+            Loss = Node.Loss is null && mayHaveRegained ? null : Loss;
         }
 
         _isAdvancedEarly = false;
@@ -343,6 +380,7 @@ internal sealed class SimulatedMember
             }
 
             var operation = _registers.Apply(entry);
+            _applied = entry.Position;
             _world.Invariants.OnApply(Id, entry, _registers.Hash);
             if (operation is not null && _proposals.Remove(operation.Id))
             {
@@ -362,18 +400,19 @@ internal sealed class SimulatedMember
     {
         foreach (var read in ready.Reads)
         {
-            if (_reads.Remove(read.RequestId, out var operation))
+            if (_reads.Remove(read.RequestId, out var waiting))
             {
-                _confirmedReads.Add((_world.Mistake == Mistake.ReadBeforeApplied ? 0 : read.Index, operation));
+                _confirmedReads.Add((_world.Mistake == Mistake.ReadBeforeApplied ? 0 : read.Index, waiting));
             }
         }
 
         for (int at = _confirmedReads.Count - 1; at >= 0; at--)
         {
-            var (index, operation) = _confirmedReads[at];
+            var (index, (operation, truth)) = _confirmedReads[at];
             if (index <= _registers.AppliedIndex)
             {
                 _confirmedReads.RemoveAt(at);
+                _world.Timelines.OnRead(Id, truth, _applied);
                 _world.Answer(operation with { Seen = _registers.Read(operation) });
             }
         }
@@ -396,6 +435,7 @@ internal sealed class SimulatedMember
                 applied = applied with { Members = _world.FirstMembers };
             }
 
+            _savedTerms = Node.CommittedTerms;
             _beingSaved = _registers.Snapshot(applied);
             _world.At(_world.Random.Next(2 * World.Tick), new Event.Saved(Id, Life));
         }
@@ -408,13 +448,13 @@ internal sealed class SimulatedMember
             var sent = _wire.Sent(message);
             if (sent is Message.InstallSnapshot install)
             {
-                // The snapshot file may be newer than when RaftNode requested it.
-                sent = install with { Snapshot = Disk.Snapshot.Metadata };
+                _snapshots!.Send(install);
+                continue;
             }
 
-            if (sent is Message.RequestVote or Message.AnswerVote { IsGranted: true } && Node!.CommitIndex < Loss?.Index)
+            if (sent is Message.RequestVote or Message.AnswerVote { IsGranted: true })
             {
-                throw new SimulationFailure("lost entries", $"{Id} takes part in an election without the lost entry {Loss.Index}");
+                CheckCandidate(sent is Message.RequestVote ? this : _world.Member(sent.To));
             }
 
             if (sent is Message.AnswerVote vote)
@@ -422,7 +462,16 @@ internal sealed class SimulatedMember
                 _world.Invariants.OnVote(vote);
             }
 
-            _world.Send(sent, sent is Message.InstallSnapshot ? Disk.Snapshot : null);
+            _world.Send(sent, content: null);
+        }
+    }
+
+    /// <summary>This member supports the candidate, which must then have what this one has lost.</summary>
+    private void CheckCandidate(SimulatedMember candidate)
+    {
+        if (!_world.Timelines.IsRestored && candidate.Node?.LastEntry.Index < Loss?.Index)
+        {
+            throw new SimulationFailure("lost entries", $"{Id} supports {candidate.Id}, which lacks the lost entry {Loss.Index}");
         }
     }
 
@@ -435,21 +484,33 @@ internal sealed class SimulatedMember
             (_seenRole, _seenTerm) = (node.Role, node.Term);
             if (node.Role == RaftRole.Leader)
             {
+                _world.Timelines.OnLeader(node);
                 _world.Invariants.OnLeader(node);
                 _world.OnLeader(this);
             }
         }
 
-        if (node.CommitIndex < _seenCommit)
+        if (node.HasDiverged && !HasDiverged)
         {
-            throw new SimulationFailure("commit", $"{Id} went back from {_seenCommit} to {node.CommitIndex}");
+            _world.Trace($"{Id} has diverged");
+            HasDiverged = _world.Timelines.IsRestored ? true : throw new SimulationFailure("one truth", $"{Id} stops without a cause");
         }
 
-        if (node.CommitIndex > _seenCommit)
+        if (node.CommitIndex < _seenCommit.Index)
+        {
+            throw new SimulationFailure("commit", $"{Id} went back from {_seenCommit.Index} to {node.CommitIndex}");
+        }
+
+        if (node.CommitIndex > _seenCommit.Index)
         {
             _world.Trace($"{Id} commits {node.CommitIndex}");
-            _world.Invariants.OnCommit(node, _seenCommit);
-            _seenCommit = node.CommitIndex;
+            var committed = new LogPosition(node.TermAt(node.CommitIndex) ?? 0, node.CommitIndex);
+            _world.Invariants.OnCommit(node, _seenCommit.Index);
+            _world.Timelines.OnCommit(node, _seenCommit, committed);
+            _seenCommit = committed;
         }
     }
+
+    /// <param name="Truth">The value of <see cref="Timelines.Truth"/> when the client asked.</param>
+    private sealed record Read(RegisterOperation Operation, LogPosition Truth);
 }

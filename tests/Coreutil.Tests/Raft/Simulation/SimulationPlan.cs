@@ -28,6 +28,18 @@ internal enum FaultKind
 
     /// <summary>The next member that installs a snapshot crashes during it.</summary>
     FellNextInstaller,
+
+    /// <summary>A new learner crashes several times while it catches up.</summary>
+    AddShakyLearner,
+
+    /// <summary>The member refuses snapshots for a while.</summary>
+    FillDisk,
+
+    /// <summary>Copies all disks.</summary>
+    TakeImages,
+
+    /// <summary>A majority crashes and starts from the copies. The others crash too if the amount is even.</summary>
+    RestoreMajority,
 }
 
 /// <summary>A single fault. Member -1 stands for the leader at that time.</summary>
@@ -96,6 +108,7 @@ internal sealed record SimulationPlan
         bool hasMembershipChanges = random.Chance(40);
         bool hasLyingDisk = !hasMembershipChanges && random.Chance(15);
         int members = random.Of(1, 2, 3, 3, 3, 3, 3, 4, 5, 5);
+        bool isRestored = !hasMembershipChanges && !hasLyingDisk && members >= 3 && random.Chance(30);
         return new SimulationPlan
         {
             Seed = seed,
@@ -114,9 +127,13 @@ internal sealed record SimulationPlan
             ThinkTicks = random.Of(1, 3, 10),
             PatienceTicks = random.Of(4, 12, 40),
             KeysUsed = 1 + random.Next(RegisterMap.Keys),
-            UsesRealLog = !hasLyingDisk && random.Chance(6),
+            UsesRealLog = !hasLyingDisk && !isRestored && random.Chance(6),
             HasLyingDisk = hasLyingDisk,
-            Faults = [.. FaultsOf(random, members, hasMembershipChanges, hasLyingDisk).OrderBy(fault => fault.AtTick)],
+            Faults =
+            [
+                .. FaultsOf(random, members, hasMembershipChanges, hasLyingDisk).Concat(isRestored ? RestoreOf(random) : [])
+                    .OrderBy(fault => fault.AtTick),
+            ],
         };
     }
 
@@ -125,6 +142,16 @@ internal sealed record SimulationPlan
         + $"window {MaximumInflightMessages}, kept {EntriesKeptBehindSnapshot}, snapshot every {SnapshotEvery}, sync {SyncDelay}, "
         + $"{Clients} clients x {OperationsPerClient} operations on {KeysUsed} keys, think {ThinkTicks}, patience {PatienceTicks}{(UsesRealLog ? ", real log" : "")}{(HasLyingDisk ? ", lying disk" : "")}"
         + string.Concat(Faults.Select(fault => $"\n  {fault}"));
+
+    private static Fault[] RestoreOf(SeededRandom random)
+    {
+        int taken = 25 + random.Next(60);
+        return
+        [
+            new(taken, FaultKind.TakeImages, 0, 0),
+            new(taken + 1 + random.Next(100), FaultKind.RestoreMajority, random.Next(5), 1 + random.Next(150)),
+        ];
+    }
 
     /// <summary>
     /// Some simulations are storms: each leader fails as soon as it is elected. The logs diverge and must be repaired (Raft figures 7 and 8).
@@ -148,6 +175,16 @@ internal sealed record SimulationPlan
         for (int change = hasMembershipChanges ? 1 + random.Next(8) : 0; change > 0; change--)
         {
             yield return Make(random.Of(FaultKind.AddVoter, FaultKind.AddVoter, FaultKind.AddLearner, FaultKind.RemoveMember, FaultKind.RemoveMember));
+        }
+
+        if (hasMembershipChanges && random.Chance(50))
+        {
+            yield return Make(FaultKind.AddShakyLearner);
+        }
+
+        if (random.Chance(30))
+        {
+            yield return Make(FaultKind.FillDisk);
         }
 
         for (int lie = hasLyingDisk ? 1 + random.Next(3) : 0; lie > 0; lie--)

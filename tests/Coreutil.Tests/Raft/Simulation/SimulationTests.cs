@@ -31,10 +31,15 @@ public sealed class SimulationTests(ITestOutputHelper output)
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{seeds} seeds from {from} in {watch.Elapsed.TotalSeconds:F1} s, {seeds / watch.Elapsed.TotalSeconds:F0} a second, {failures.Count} failed"));
+        foreach (var group in failures.GroupBy(failure => failure.Value.Invariant, failure => failure.Key))
+        {
+            output.WriteLine($"{group.Count()} break '{group.Key}': {string.Join(' ', group.Order())}");
+        }
+
         if (!failures.IsEmpty)
         {
             int first = failures.Keys.Min();
-            Assert.Fail($"{FailureReport.Of(first, failures[first])}\nall that fail: {string.Join(' ', failures.Keys.Order())}");
+            Assert.Fail(FailureReport.Of(first, failures[first]));
         }
     }
 

@@ -76,6 +76,18 @@ internal sealed class Striker(World world, List<SimulatedMember> members, Networ
                 }
 
                 break;
+            case FaultKind.AddShakyLearner when leader is not null && members.Count < MaximumMembers:
+                AddShakyLearner(fault, leader, Started(addMember()));
+                break;
+            case FaultKind.FillDisk:
+                FillDisk(member, fault.Amount);
+                break;
+            case FaultKind.TakeImages:
+                members.ForEach(each => each.TakeImage());
+                break;
+            case FaultKind.RestoreMajority:
+                RestoreMajority(fault);
+                break;
             case FaultKind.RemoveMember:
                 leader?.ProposeChange(new(MembershipChangeKind.Remove, member.Id));
                 break;
@@ -86,6 +98,46 @@ internal sealed class Striker(World world, List<SimulatedMember> members, Networ
     {
         member.Start();
         return member;
+    }
+
+    private void AddShakyLearner(Fault fault, SimulatedMember leader, SimulatedMember learner)
+    {
+        leader.ProposeChange(new(MembershipChangeKind.AddLearner, learner.Id));
+        var crash = fault with { Kind = FaultKind.Crash, Member = (int)learner.Id.Value - 1, Amount = 1 };
+        for (int count = 1; count <= 3; count++)
+        {
+            world.At(world.Random.Next(count * 6 * World.Tick), new Event.Strike(crash));
+        }
+    }
+
+    /// <summary>The member is down at first, so that it needs a snapshot.</summary>
+    private void FillDisk(SimulatedMember member, int ticks)
+    {
+        TakeDown(member, member.Crash, ticks);
+        member.HasNoRoomUntil = world.Now + ((ticks + 150) * World.Tick);
+    }
+
+    private void RestoreMajority(Fault fault)
+    {
+        if (!members.TrueForAll(member => member.HasImage))
+        {
+            return;
+        }
+
+        world.Timelines.IsRestored = true;
+        for (int place = 0; place < members.Count; place++)
+        {
+            var member = members[(fault.Member + place) % members.Count];
+            if (place < world.FirstMembers.Quorum)
+            {
+                member.RestoreImage();
+                world.At((1 + world.Random.Next(5)) * World.Tick, new Event.Restart(member.Id, member.Life));
+            }
+            else if (fault.Amount % 2 == 0)
+            {
+                TakeDown(member, member.Crash, fault.Amount);
+            }
+        }
     }
 
     private void TakeDown(SimulatedMember member, Action how, int ticks)

@@ -26,7 +26,6 @@ internal sealed class World
     private long _moment;
     private long _operationId;
     private ulong _readId;
-    private bool _isHealed;
 
     private World(SimulationPlan plan, Mistake mistake, List<string>? trace)
     {
@@ -47,7 +46,12 @@ internal sealed class World
 
     public Invariants Invariants { get; }
 
+    public Timelines Timelines { get; } = new();
+
     public MemberSet FirstMembers { get; }
+
+    /// <summary>The faults have stopped.</summary>
+    public bool IsHealed { get; private set; }
 
     public long Now { get; private set; }
 
@@ -102,6 +106,10 @@ internal sealed class World
     {
         ElectionTicks = 10,
         HeartbeatTicks = 2,
+        LongestSnapshotWaitTicks = 80,
+
+        // The other runs have clocks that stand still, so that candidates compete for the same term.
+        LowestTerm = Plan.Faults.Any(fault => fault.Kind == FaultKind.RestoreMajority) ? () => (ulong)Now : () => 0,
         MaximumMessageBytes = Plan.MaximumMessageBytes,
         MaximumInflightMessages = Plan.MaximumInflightMessages,
         EntriesKeptBehindSnapshot = (ulong)Plan.EntriesKeptBehindSnapshot,
@@ -111,7 +119,7 @@ internal sealed class World
 
     public bool IsDurable(NodeId member, LogPosition position) => Member(member).Disk.IsDurable(position);
 
-    public void Send(Message message, RegisterSnapshot? content) => _network.Send(message, content, Member(message.From).Life, _isHealed);
+    public bool Send(Message message, RegisterSnapshot? content) => _network.Send(message, content, Member(message.From).Life, IsHealed);
 
     public void Answer(RegisterOperation operation)
     {
@@ -128,7 +136,7 @@ internal sealed class World
     /// <summary>Crashes the member before the record of the snapshot is on the disk, or soon after.</summary>
     public void OnInstall(SimulatedMember member, int syncDelay)
     {
-        if (!_isHealed && _installerFellings.TryDequeue(out var felling))
+        if (!IsHealed && _installerFellings.TryDequeue(out var felling))
         {
             At(Random.Next(2 * syncDelay), new Event.Strike(felling with { Kind = FaultKind.Crash, Member = (int)member.Id.Value - 1 }));
         }
@@ -136,7 +144,7 @@ internal sealed class World
 
     public void OnLeader(SimulatedMember member)
     {
-        if (!_isHealed && _fellings.TryDequeue(out var felling))
+        if (!IsHealed && _fellings.TryDequeue(out var felling))
         {
             // Some members are isolated first, so that they collect entries that no other member has.
             int delay = Random.Next(Tick / 2);
@@ -180,12 +188,15 @@ internal sealed class World
         RunUntil(SimulationPlan.Ticks * Tick, () => false);
         Heal();
         RunUntil((SimulationPlan.Ticks + HealedTicks) * Tick, IsConverged);
-        if (!IsConverged())
+        if (!IsConverged() && !NeedsPerson())
         {
             throw new SimulationFailure("liveness", $"after {HealedTicks} ticks without faults: {string.Join(", ", _members.Select(Describe))}");
         }
 
-        CheckHistories();
+        if (!Timelines.IsRestored)
+        {
+            CheckHistories();
+        }
     }
 
     private void RunUntil(long end, Func<bool> isDone)
@@ -222,8 +233,8 @@ internal sealed class World
             case Event.Saved saved:
                 ToMember(saved.Member, saved.Life, next, member => member.OnSaved());
                 break;
-            case Event.ReportSnapshot report:
-                ToMember(report.Member, report.Life, next, member => member.OnSnapshotReported(report.To, report.IsDelivered));
+            case Event.Continue work:
+                ToMember(work.Member, work.Life, next, _ => work.Action());
                 break;
             case Event.Restart restart:
                 if (Member(restart.Member) is { Node: null, IsRetired: false } down && down.Life == restart.Life)
@@ -250,7 +261,8 @@ internal sealed class World
     private void Deliver(Event.Deliver deliver)
     {
         var message = deliver.Message;
-        if (Plan.LosesWhatIsOnItsWay && Member(message.From).Life != deliver.SenderLife)
+        var sender = Member(message.From);
+        if ((Plan.LosesWhatIsOnItsWay && sender.Life != deliver.SenderLife) || deliver.SenderLife < sender.RestoredLife)
         {
             return;
         }
@@ -258,7 +270,7 @@ internal sealed class World
         if (Member(message.To) is { Node: not null } receiver)
         {
             ToMember(receiver.Id, receiver.Life, deliver, member => member.OnMessage(message, deliver.Content));
-            if (!_isHealed && Random.Chance(1))
+            if (!IsHealed && Random.Chance(1))
             {
                 // The report is wrong: a firewall refuses the connection.
                 receiver.Node?.ReportGone(message.From);
@@ -303,15 +315,15 @@ internal sealed class World
             member.Loss = noticed.Loss ?? member.Loss;
             member.Crash();
 
-            // A supervisor starts it again. The last leader stays, and so does the loss.
-            member.IsRetired = noticed.Loss is null || _isHealed;
+            // A supervisor starts it again, unless its files cannot be used at all.
+            member.IsRetired = noticed.Loss is null;
             At(5 * Tick, new Event.Restart(member.Id, member.Life));
         }
     }
 
     /// <summary>At the end this returns only members of the cluster. A removed member cannot answer, and would only cost time.</summary>
     private SimulatedMember AnyMember() =>
-        _isHealed && Leader?.Node is { } leader
+        IsHealed && Leader?.Node is { } leader
             ? Member(leader.Members.Voters[Random.Next(leader.Members.Voters.Length)])
             : _members[Random.Next(_members.Count)];
 
@@ -326,11 +338,12 @@ internal sealed class World
     private void Heal()
     {
         Trace($"--- everything heals");
-        _isHealed = true;
+        IsHealed = true;
         _network.Heal();
         foreach (var member in _members)
         {
             member.PausedUntil = 0;
+            member.HasNoRoomUntil = 0;
             member.SlowDisk = 1;
             member.TickLength = Tick;
             if (member is { Node: null, IsRetired: false })
@@ -349,13 +362,25 @@ internal sealed class World
         At(0, new Event.ClientTurn(_clients.Count - 1));
     }
 
-    /// <summary>True if there is a leader, all its members have applied its log, and the last client is finished.</summary>
+    /// <summary>True if there is a leader, all its members have its state or have stopped, and the last client is finished.</summary>
     private bool IsConverged() =>
-        Leader is { Node: { } leader }
-        && leader.AppliedIndex == leader.LastEntry.Index
-        && leader.Members.Voters.Concat(leader.Members.Learners).Select(Member).All(
-            member => member.IsRetired || (member.Node?.AppliedIndex == leader.AppliedIndex && member.Registers.AppliedIndex == leader.AppliedIndex))
+        Leader is { Node: { } node } leader
+        && node.AppliedIndex == node.LastEntry.Index
+        && node.Members.Voters.Concat(node.Members.Learners).Select(Member).All(member => HasStopped(member, leader) || Has(member, leader))
         && _clients.TrueForAll(client => client.IsDone);
+
+    private static bool Has(SimulatedMember member, SimulatedMember leader) =>
+        member.Node?.AppliedIndex == leader.Node!.AppliedIndex && member.Registers.Hash == leader.Registers.Hash;
+
+    private bool HasStopped(SimulatedMember member, SimulatedMember leader) =>
+        member.IsRetired || (member.HasDiverged && IsInConflict(member.Committed, leader.Committed));
+
+    private bool IsInConflict(LogPosition one, LogPosition other) => !Timelines.Leads(one, to: other) && !Timelines.Leads(other, to: one);
+
+    /// <summary>Both timelines have committed entries, and so many members have stopped that the others are no majority.</summary>
+    private bool NeedsPerson() =>
+        _members.Any(one => _members.Any(other => Timelines.IsRestored && IsInConflict(one.Committed, other.Committed)))
+        && _members.Count(member => !member.HasDiverged) < FirstMembers.Quorum;
 
     private void CheckHistories()
     {
@@ -375,5 +400,6 @@ internal sealed class World
 
     private static string Describe(SimulatedMember member) => member.Node is { } node
         ? $"{member.Id} {node.Role} of {node.Leader} term {node.Term} commit {node.CommitIndex} applied {node.AppliedIndex} last {node.LastEntry.Index} [{node.Members}]"
+            + (node.HasDiverged ? " diverged" : "") + (node.Loss is null ? "" : $" {node.Loss}")
         : $"{member.Id} down";
 }
