@@ -212,6 +212,7 @@ soak() {
   [ -z "$limit" ] || [ "$target" = memory ] || fail "--limit works only with --target memory"
   case $target in
     crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
+    members) COREUTIL_CRASH_ROUNDS=${rounds:-1000} run_long '*.Cluster.RecoveryTests' ;;
     repetitions) run_repetitions ;;
     growth) COREUTIL_GROWTH_ROUNDS=${rounds:-3000} run_long '*.GrowthSoakTests' ;;
     footprint)
@@ -276,7 +277,7 @@ soak() {
         calm) COREUTIL_SOAK=1 COREUTIL_CALM_MINUTES=${minutes:-20} run_long '*.Failover.CalmTests' ;;
       esac ;;
     *) fail "soak has no target '$target'; targets: alerts archive backups calm crashes damage downgrade failover footprint growth \
-laptop matrix memory outages postgres power rented repetitions restarts visitors" ;;
+laptop matrix members memory outages postgres power rented repetitions restarts visitors" ;;
   esac
 }
 

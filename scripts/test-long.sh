@@ -18,6 +18,7 @@ seeds-systemd  fuzz --target scenarios --seed 1:120
 mistakes       simulate --target mistakes
 repetitions    soak --target repetitions
 crashes        soak
+members        soak --target members
 restarts       soak --target restarts
 growth         soak --target growth --rounds 1000
 footprint      soak --target footprint

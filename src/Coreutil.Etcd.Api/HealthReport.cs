@@ -9,9 +9,13 @@ public sealed record HealthReport(bool IsHealthy)
     public const string DiskFull = "disk_full";
     public const string StoreFull = "store_full";
     public const string DataDiffers = "data_differs";
+    public const string Diverged = "diverged";
     public const string Unreachable = "unreachable";
 
-    /// <summary>The constants above that apply, with blanks between them. Upstream etcd sends none.</summary>
+    /// <summary>The beginning of the reason for <see cref="Diverged"/>, which is also in the member's refusals.</summary>
+    public const string CauseOfDivergence = "it has stopped, because it has committed writes that the leader lacks";
+
+    /// <summary>The codes above that apply, with blanks between them. Upstream etcd sends none.</summary>
     public string? Codes { get; init; }
 
     /// <summary>Why the member is not healthy. Null for a healthy member, and in the answers of upstream etcd before 3.5.</summary>

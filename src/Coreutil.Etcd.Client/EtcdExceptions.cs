@@ -28,6 +28,9 @@ public sealed class EtcdUnavailableException(ImmutableArray<string> errors, Exce
 
     public ImmutableArray<string> Errors => errors;
 
+    /// <summary>The refusal of a member that has diverged, or null. It says nothing about the other members.</summary>
+    public string? Divergence => errors.FirstOrDefault(error => error.Contains(HealthReport.CauseOfDivergence, StringComparison.Ordinal));
+
     /// <summary>A member was reached, and has named another reason than being unavailable.</summary>
     public bool IsAnswered { get; init; } = inner is EtcdUnavailableException { IsAnswered: true };
 

@@ -27,6 +27,11 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private const ulong MaximumEntriesKept = 5000;
     private const long MaximumBytesKept = 16 << 20;
 
+    /// <summary>The terms of several members count the seconds from here, so they stay below 2^31 for decades.</summary>
+    private static readonly DateTimeOffset _originOfTerms = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    private static readonly TimeSpan _longestSnapshotWait = TimeSpan.FromMinutes(1);
+
     /// <summary>How long a stopping member waits for requests that it may never answer, for example without a quorum.</summary>
     private static readonly TimeSpan _longestRequest = TimeSpan.FromSeconds(5);
 
@@ -110,6 +115,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
 
     /// <summary>Returns the damage that an earlier run has noticed, and that does not prevent a start, or null.</summary>
     public static string? FindKnownDamage(EtcdConfig config) => LossRecord.Exists(config) ? LossRecord.Explanation : null;
+
+    /// <summary>True if the member has committed entries that the leader lacks. Its data may be the only copy of those.</summary>
+    public static bool HasDiverged(EtcdConfig config) => DivergenceRecord.Exists(config);
 
     /// <summary>Returns when the member serves client requests.</summary>
     public static async Task<EtcdServer> StartAsync(EtcdConfig config, ILogger logger, TimeProvider time, CancellationToken cancel)
@@ -229,6 +237,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         {
             ForcedCluster.Make(_data, _config, _log);
             File.Delete(RemovalRecord.PathOf(_config));
+            DivergenceRecord.Delete(_config);
             LossRecord.Delete(_config);
         }
         else if (_config.ForcesNewCluster)
@@ -273,9 +282,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
         }
 
         (_member, _ports) = Compose(identity, files with { Content = content });
-        if (plan is { IsJoining: true })
+        foreach (var known in plan is { IsJoining: true } ? plan.Members : [])
         {
-            _member.Transport.Follow(plan.Members);
+            _member.Transport.Meet(new(known.Id), known.PeerUrls);
         }
 
         return (_member, _ports);
@@ -331,6 +340,13 @@ public sealed partial class EtcdServer : IAsyncDisposable
         {
             OnLossMended = () => LossRecord.Delete(_config),
         };
+        loop.Diverged.Register(() =>
+        {
+            DivergenceRecord.Write(_config, self.IdText, _log);
+
+            // The open watches end, so that their clients go to another member.
+            _ = _draining.CancelAsync();
+        });
         transport.Connect(loop.TryPost);
         var store = new ReplicatedStore(loop, machine, _config.QuotaBytes ?? DefaultQuota.Of(_data.SnapshotPath));
         store.Quota.MaximumAfterImport = _config.QuotaBytes ?? DefaultQuota.Higher;
@@ -347,11 +363,14 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var config = new RaftConfig(id)
         {
             ElectionTicks = Math.Max(1, (int)(_config.ElectionTimeout / _config.HeartbeatInterval)),
+            LongestSnapshotWaitTicks = Math.Max(1, (int)(_longestSnapshotWait / _config.HeartbeatInterval)),
+            LowestTerm = () => (ulong)Math.Max(0, (_time.GetUtcNow() - _originOfTerms).TotalSeconds),
             EntriesKeptBehindSnapshot = Math.Min(MaximumEntriesKept, _config.SnapshotCount),
             BytesKeptBehindSnapshot = Math.Min(MaximumBytesKept, _config.Heap.Limit / 32),
         };
         var covered = new SnapshotMetadata(snapshot.Position, ClusterRecords.MemberSetOf(snapshot.View));
-        return new RaftNode(config, new Random(), content.State, covered, content.Entries, LossRecord.Read(_config, _log));
+        var (loss, terms) = (LossRecord.Read(_config, _log), TermFile.Read(_data!.SnapshotPath));
+        return new RaftNode(config, new Random(), content.State, covered, content.Entries, loss, terms, HasDiverged(_config));
     }
 
     private async Task WatchForRemovalAsync(LocalMember member)

@@ -9,7 +9,7 @@ internal sealed class Liveness(ConsensusLoop loop, Func<Task> pingClients)
     private readonly Lock _lock = new();
     private Task _consensus = Task.CompletedTask;
     private Task _clients = Task.CompletedTask;
-    private ulong _appliedIndex;
+    private long _workDone;
 
     /// <summary>True if all threads have worked since the last call that returned true, or if the disk holds the member up.</summary>
     public bool IsAlive()
@@ -21,14 +21,14 @@ internal sealed class Liveness(ConsensusLoop loop, Func<Task> pingClients)
                 return true;
             }
 
-            // One turn of a member that catches up can apply many entries.
-            bool hasConsensusWorked = _consensus.IsCompleted || loop.AppliedIndex != _appliedIndex;
+            // One turn of a member that catches up can apply many entries, and one entry can change millions of keys.
+            bool hasConsensusWorked = _consensus.IsCompleted || loop.WorkDone != _workDone;
             if (!hasConsensusWorked || !_clients.IsCompleted)
             {
                 return false;
             }
 
-            _appliedIndex = loop.AppliedIndex;
+            _workDone = loop.WorkDone;
             _consensus = loop.PingAsync();
             _clients = pingClients();
             return true;

@@ -8,6 +8,7 @@ using Coreutil.Etcd.Server.Http;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Metrics;
 using Coreutil.Etcd.Server.Settings;
+using Coreutil.Etcd.Server.Startup;
 using Coreutil.Etcd.Server.V2;
 using Coreutil.Http;
 using Microsoft.AspNetCore.Http;
@@ -45,13 +46,13 @@ internal sealed class MemberPorts
         }
 
         var members = new MembersHandler(member, _access, config.IsReconfigurationStrict, log);
-        var health = new HealthCheck(member, Corruption, config.ElectionTimeout);
+        var health = new HealthCheck(member, Corruption, config.ElectionTimeout, DivergenceRecord.Explain(config, member.Self.IdText));
         var status = new StatusHandlers(member, watchers, statistics, health, log);
         var streams = new PeerStreamHandler(member, Corruption, health, config.ProtectedKeys, snapshotDirectory, log, stopping);
         Clients = new ClientHandler(
             guard, new(member, auth, _access), new(member.Store, _access), Discovery(ClientHandler.DiscoveryPrefix), keys, members,
             measured, status, new FormatsHandler(member.Store), calls, new(V3, _access), new(member, health, Corruption),
-            new(member.Store, _access), config.ServesV2Keys, draining).HandleAsync;
+            new(member.Store, _access), member, health, config.ServesV2Keys, draining).HandleAsync;
         bool servesPeersAsRoot = config is { HasRootForPeers: true, PeerTls.RequiresClientCertificate: true };
         var peers = new PeerHandler(member, guard, _access, members, status, streams, servesPeersAsRoot ? Clients : null);
         Peers = config.PeerRules is { } rules ? new PeerGate(rules, peers.HandleAsync, Clients).HandleAsync : peers.HandleAsync;

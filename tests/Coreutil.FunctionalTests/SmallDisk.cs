@@ -18,8 +18,8 @@ internal sealed class SmallDisk : IAsyncDisposable
 
     private string Ballast => Path.Combine(_directory, "ballast");
 
-    /// <summary>Fills the file system completely.</summary>
-    public void FillUp()
+    /// <param name="leaving">The bytes that stay free.</param>
+    public void FillUp(int leaving = 0)
     {
         using var file = new FileStream(Ballast, FileMode.Create, FileAccess.Write, FileShare.Read, bufferSize: 0);
         byte[] page = new byte[4096];
@@ -32,7 +32,7 @@ internal sealed class SmallDisk : IAsyncDisposable
         }
         catch (IOException)
         {
-            // The file system is full.
+            file.SetLength(Math.Max(0, file.Length - leaving));
         }
     }
 

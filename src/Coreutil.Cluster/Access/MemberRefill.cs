@@ -17,9 +17,9 @@ namespace Coreutil.Cluster.Access;
 /// beside a majority that works without it, because such a majority has every acknowledged write. The data goes aside before the cluster
 /// changes. Each interruption therefore leaves a member without data, whose next start continues here.
 /// </summary>
-/// <param name="others">The other members as this machine has last seen them.</param>
+/// <param name="listOthers">Returns the other members as this machine has last seen them.</param>
 /// <param name="applet">The command that manages this machine.</param>
-internal sealed partial class MemberRefill(RosterFile file, Host[] others, string applet, ILogger log, TimeProvider time)
+internal sealed partial class MemberRefill(RosterFile file, Func<Host[]> listOthers, string applet, ILogger log, TimeProvider time)
 {
     private const string NoData = "it has no data";
 
@@ -33,7 +33,8 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
     /// <exception cref="EtcdStartException">The member cannot start, or cannot be refilled at present.</exception>
     public async Task<EtcdServer> StartAsync(EtcdConfig config, CancellationToken cancel)
     {
-        if (others.Length == 0 || config.ForcesNewCluster)
+        // A member that has diverged may have the only copy of some writes, so only a person may give its data up.
+        if (listOthers() is [] || config.ForcesNewCluster || EtcdServer.HasDiverged(config))
         {
             return await StartAsIsAsync(config, file, cancel);
         }
@@ -44,19 +45,18 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
             return successor;
         }
 
-        // Second case: an earlier run has recorded a loss. If no refill is possible now, the member can still start. It then does not
-        // vote, and a new leader sends it the entries.
+        // Second case: an earlier run has recorded a loss. If no refill is possible now, the member can still start. A leader then
+        // sends it the entries.
         string? recordedLoss = RemovedMember.HasRunIn(config) ? null : EtcdServer.FindKnownDamage(config);
         if (recordedLoss is not null && await TryRefillAsync(config, recordedLoss, cancel) is { } refilled)
         {
             return refilled;
         }
 
-        bool hasData = EtcdServer.HasRunIn(config);
         try
         {
-            // Without data, the first node would otherwise begin a second cluster.
-            return await StartAsIsAsync(hasData ? config : config with { JoinsExistingCluster = true }, file, cancel);
+            // Without data, or with the empty log of an interrupted refill, the first node would otherwise begin a second cluster.
+            return await StartAsIsAsync(config with { JoinsExistingCluster = true }, file, cancel);
         }
         catch (EtcdStartException failure) when (failure.Damage is not null || failure.HasNoPlace)
         {
@@ -79,7 +79,7 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
     /// </summary>
     public async Task<EtcdServer?> TryStartSuccessorAsync(EtcdConfig config, CancellationToken cancel)
     {
-        if (others.Length == 0 || !RemovedMember.HasRunIn(config))
+        if (listOthers() is [] || !RemovedMember.HasRunIn(config) || EtcdServer.HasDiverged(config))
         {
             return null;
         }
@@ -114,7 +114,7 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
     }
 
     private Task<EtcdServer> StartAsIsAsync(EtcdConfig config, RosterFile known, CancellationToken cancel) =>
-        EtcdServer.StartAsync(MemberRules.Apply(config, known, time), log, time, cancel);
+        EtcdServer.StartAsync(MemberRules.Apply(config with { ManagingApplet = applet }, known, time, listOthers), log, time, cancel);
 
     private EtcdStartException Refuse(string damage, JoinException obstacle) => new(
         $"this member of etcd cannot start, because {damage}. It refills itself from the others at a later start, "
@@ -139,6 +139,7 @@ internal sealed partial class MemberRefill(RosterFile file, Host[] others, strin
     /// <param name="removed">The ID of a member that the others must no longer have.</param>
     private async Task<EtcdServer> RefillAsync(EtcdConfig config, string damage, CancellationToken cancel, string? removed = null)
     {
+        var others = listOthers();
         using var http = new EtcdHttpClient(new()
         {
             Endpoints = [.. others.Select(other => new Uri(other.PeerUrl))],

@@ -18,16 +18,17 @@ public sealed class MemberRules : IPeerRules
     private readonly Roster _atJoin;
     private readonly RegistryKeys _paths;
     private readonly TimeProvider _time;
+    private readonly Func<Host[]> _listSeen;
     private readonly KeyFilter _clients;
     private readonly KeyFilter _servers;
     private volatile IMemberStore? _store;
     private volatile Parsed? _parsed;
 
-    private MemberRules(RosterFile file, TimeProvider time)
+    private MemberRules(RosterFile file, TimeProvider time, Func<Host[]> listSeen)
     {
-        (_file, _atJoin, _paths, _time) = (file, file.Roster, new(file.Prefix), time);
-        _clients = new(key => Current.RefuseMachine(key)) { IsToldWhy = key => Current.StandingOf(key) == Standing.Removed };
-        _servers = new(key => Current.RefuseMember(key));
+        (_file, _atJoin, _paths, _time, _listSeen) = (file, file.Roster, new(file.Prefix), time, listSeen);
+        _clients = new(key => RosterFor(key).RefuseMachine(key)) { IsToldWhy = key => Current.StandingOf(key) == Standing.Removed };
+        _servers = new(key => RosterFor(key).RefuseMember(key));
     }
 
     public string GuardedKey => _paths.Root;
@@ -57,10 +58,11 @@ public sealed class MemberRules : IPeerRules
     }
 
     /// <summary>Returns the configuration of a member that follows the roster.</summary>
-    public static EtcdConfig Apply(EtcdConfig config, RosterFile file, TimeProvider time)
+    /// <param name="listSeen">Returns the other members that this machine's fleetd has last seen, through any member.</param>
+    public static EtcdConfig Apply(EtcdConfig config, RosterFile file, TimeProvider time, Func<Host[]>? listSeen = null)
     {
         config = config.WithCheckedHosts();
-        var rules = new MemberRules(file, time);
+        var rules = new MemberRules(file, time, listSeen ?? (() => []));
         return config with
         {
             PeerRules = rules,
@@ -78,7 +80,7 @@ public sealed class MemberRules : IPeerRules
 
     public PeerRights RightsOf(ShownKey key)
     {
-        var roster = Current;
+        var roster = RosterFor(key);
         return roster.StandingOf(key) switch
         {
             Standing.Member => new PeerRights.Full(),
@@ -91,6 +93,19 @@ public sealed class MemberRules : IPeerRules
     public bool MayWrite(string worker, FileChange change) =>
         Current.Hosts.GetValueOrDefault(worker) is { IsRemoved: false } host
         && new WorkerRights(host, _paths, Store.Read).MayWrite(change.Key, change.Value, change.PrevValue);
+
+    /// <summary>A member that is behind may not know the machine that leads now, and could then never catch up.</summary>
+    private Roster RosterFor(ShownKey key)
+    {
+        var own = Current;
+        if (own.StandingOf(key) != Standing.Stranger || _store is { HasLeader: true })
+        {
+            return own;
+        }
+
+        var seen = new Roster(_listSeen(), _file.IsClosed);
+        return seen.Find(key) is null ? own : seen;
+    }
 
     private async Task RepeatAsync(Func<Task> work, CancellationToken cancel)
     {

@@ -209,7 +209,7 @@ public sealed partial class InvitationSocket : IAsyncDisposable
                 await _store.PublishAddressAsync(memberId, _store.Own, cancel);
             }
         }
-        catch (Exception failure) when (failure is EtcdApiException or EtcdUnavailableException)
+        catch (Exception failure) when (failure is EtcdApiException or EtcdUnavailableException { Divergence: null })
         {
             LogMoved(_log, _request.Member.PeerUrl, memberId, failure.Message);
         }

@@ -26,7 +26,7 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
         }
     }
 
-    public EtcdHealth Etcd => EtcdHealth.Of(Members.Select(RowOf));
+    public EtcdHealth Etcd => EtcdHealth.Of(Members.Select(member => MemberRow.Of(member, MachineOf(member.Member))));
 
     /// <exception cref="JoinException">The store has no quorum.</exception>
     public static async Task<ClusterFacts> ReadAsync(ClusterStore store, string applet, CancellationToken cancel)
@@ -39,6 +39,10 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
             var members = store.Members is null ? [] : await new ClusterHealth(store.Http).CheckAsync(cancel);
             return new(roster, await registry.ReadAsync(cancel), members);
         }
+        catch (EtcdUnavailableException refused) when (refused.Divergence is { } divergence)
+        {
+            throw new JoinException(divergence, refused);
+        }
         catch (EtcdUnavailableException silent) when (store.Members is not null)
         {
             throw new JoinException(
@@ -47,8 +51,6 @@ public sealed record ClusterFacts(Roster Roster, RegistrySnapshot Registry, Immu
                 silent);
         }
     }
-
-    internal MemberRow RowOf(CheckedMember member) => MemberRow.Of(member, MachineOf(member.Member));
 
     /// <summary>The packaged etcd has the machine's ID as its name. A member without a known machine goes by its own ID.</summary>
     private string MachineOf(Member member) =>

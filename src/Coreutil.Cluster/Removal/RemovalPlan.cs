@@ -3,7 +3,6 @@ using Coreutil.Cluster.Join;
 using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Hosts;
 using Coreutil.Fleet.Messages;
-using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Requests;
 
 namespace Coreutil.Cluster.Removal;
@@ -60,15 +59,13 @@ public sealed record RemovalPlan(ListedMachine Machine, ImmutableArray<string> W
             return [];
         }
 
-        // A member that has never started has no vote.
-        var voters = facts.Members.Where(other => other.Member.Id == leaving.Member.Id || other.Member.Name.Length > 0);
-        var etcd = EtcdHealth.Of(voters.Select(facts.RowOf));
-        if (new Quorum(facts.Registry, etcd).WhyNeeded(machine.Id, isRemoved: true) is { } ill)
+        var quorum = new Quorum(facts.Registry, facts.Etcd);
+        if (quorum.WhyNeeded(machine.Id, isRemoved: true) is { } obstacle)
         {
-            throw new JoinException($"etcd would stop without {machine.Label}, because {ill}: repair or remove that machine first");
+            throw new JoinException($"etcd needs {machine.Label}, because {obstacle}: wait for that machine, or repair or remove it first");
         }
 
-        bool leavesTwo = etcd.Members.Length == 3;
+        bool leavesTwo = quorum.VoterCount == 3 && !leaving.Member.IsLearner;
         return leavesTwo ? [$"two members remain, and etcd stops if either fails: add a third with 'coreutil {applet} invite'"] : [];
     }
 

@@ -14,9 +14,9 @@ internal static class QuorumGuard
     private const int Tries = 3;
 
     /// <summary>Returns the refusal, or null. A cluster that has lost its quorum may need just this restart.</summary>
-    public static string? Refuse(CheckedMember[] voters, string ownId)
+    public static string? Refuse(CheckedMember[] members, string ownId)
     {
-        var rows = voters.Select(voter => MemberRow.Of(voter, machine: voter.Member.IdText));
+        var rows = members.Select(found => MemberRow.Of(found, machine: found.Member.IdText));
         var quorum = new Quorum(RegistrySnapshot.Empty, EtcdHealth.Of(rows));
         if (!quorum.Holds || quorum.WhyNeeded(ownId) is not { } ill)
         {
@@ -40,16 +40,14 @@ internal static class QuorumGuard
         try
         {
             using var http = new EtcdHttpClient(new() { Endpoints = [rootSocket], EndpointTimeout = ClusterStore.LocalTimeout });
-            var members = new MembersApi(http);
-            var voters = (await members.ListVotersAsync(cancel)).Select(voter => voter.Id).ToHashSet();
-            if (voters.Count == 2)
+            CheckedMember[] members = [.. await new ClusterHealth(http).CheckAsync(cancel)];
+            if (members is [{ Member.IsLearner: false }, { Member.IsLearner: false }])
             {
                 report("note: the cluster takes no writes while etcd restarts, because it has only two members: add a third");
                 return null;
             }
 
-            var health = await new ClusterHealth(http).CheckAsync(cancel);
-            return Refuse([.. health.Where(one => voters.Contains(one.Member.Id))], await members.IdentifyAsync(cancel));
+            return Refuse(members, await new MembersApi(http).IdentifyAsync(cancel));
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure))
         {

@@ -14,9 +14,8 @@ public sealed class PeerFallback(EtcdHttpClient http, Action<ImmutableArray<Uri>
 {
     private ImmutableArray<Uri> _spares = [];
     private string? _ownId;
-    private bool _wasOwnDown;
 
-    /// <summary>The peer URLs of the other members as they were last seen, for a client whose own member does not start.</summary>
+    /// <summary>The peer URLs of the other members as they were last seen, for a client whose own member does not know them.</summary>
     public Func<IEnumerable<Uri>> ListKnownPeers { get; init; } = () => [];
 
     /// <param name="beginPass">Its result is disposed at the end of each pass.</param>
@@ -68,31 +67,24 @@ public sealed class PeerFallback(EtcdHttpClient http, Action<ImmutableArray<Uri>
         }
     }
 
-    /// <summary>A machine whose member was removed gets none, because it has left the cluster.</summary>
+    /// <summary>The known peers stand in while the own member is down or still joins. They refuse a removed machine.</summary>
     private async Task<IEnumerable<Uri>> ListPeersAsync(EtcdHttpClient own, CancellationToken cancel)
     {
-        try
+        if (_ownId is null && !await SucceedsAsync(own, "/health", cancel))
         {
-            _ownId ??= await new MembersApi(own).IdentifyAsync(cancel);
-            _wasOwnDown = false;
-        }
-        catch (EtcdUnavailableException)
-        {
-            // A member that is only starting gets one period. The peers refuse a machine that they have removed.
-            bool staysDown = _wasOwnDown;
-            _wasOwnDown = true;
-            return staysDown ? ListKnownPeers() : _spares;
+            return ListKnownPeers().Concat(_spares).Distinct();
         }
 
+        _ownId ??= await new MembersApi(own).IdentifyAsync(cancel);
         var members = await new MembersApi(http).ListAsync(cancel);
         if (members.Any(member => member.IdText == _ownId))
         {
             return members.RemoveAll(member => member.IdText == _ownId).SelectMany(AddressesOf);
         }
 
-        // The member may have got a new ID by joining again.
+        // The member was removed, and may join again with a new ID.
         _ownId = null;
-        return [];
+        return ListKnownPeers();
     }
 
     private static IEnumerable<Uri> AddressesOf(Member member) => member.PeerUrls

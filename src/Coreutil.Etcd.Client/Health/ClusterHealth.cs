@@ -39,6 +39,11 @@ public sealed class ClusterHealth(EtcdHttpClient http)
     {
         var members = await ListAsync(cancel);
         var relayed = await ReadRelayedAsync(cancel);
+        if (relayed.Count > 0)
+        {
+            members = await MarkLearnersAsync(members, cancel);
+        }
+
         var results = await Task.WhenAll(
             members.Select(member => CheckAsync(member, members, relayed.GetValueOrDefault(member.IdText), cancel)));
 
@@ -48,6 +53,13 @@ public sealed class ClusterHealth(EtcdHttpClient http)
     }
 
     private static HealthReport Unknown(string why) => new(IsHealthy: false) { Doubt = why };
+
+    /// <summary>The list of the v2 API has no roles, but coreutil's etcd also lists its voters.</summary>
+    private async Task<ImmutableArray<Member>> MarkLearnersAsync(ImmutableArray<Member> members, CancellationToken cancel)
+    {
+        var voters = await new MembersApi(http).ListVotersAsync(cancel);
+        return [.. members.Select(member => member with { IsLearner = voters.All(voter => voter.Id != member.Id) })];
+    }
 
     private async Task<Dictionary<string, HealthReport>> ReadRelayedAsync(CancellationToken cancel)
     {

@@ -1,10 +1,12 @@
 using System.Net;
 using System.Text;
 using Coreutil.Core.Go;
+using Coreutil.Etcd.Rpc;
 using Coreutil.Etcd.Server.Api.Admin;
 using Coreutil.Etcd.Server.Api.V2;
 using Coreutil.Etcd.Server.Api.V3;
 using Coreutil.Etcd.Server.Http;
+using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Sockets;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -15,12 +17,13 @@ namespace Coreutil.Etcd.Server.Api;
 internal sealed class ClientHandler(
     BrowserGuard guard, AuthHandler auth, BackupHandler backup, DiscoveryHandler discovery, KeysHandler keys, MembersHandler members, MetricsHandler metrics,
     StatusHandlers status, FormatsHandler formats, V3Handler v3, V3SwitchHandler v3Switch, ProbeHandler probes, ImportHandler import,
-    bool servesV2Keys, CancellationToken draining)
+    LocalMember member, HealthCheck health, bool servesV2Keys, CancellationToken draining)
 {
     public const string DiscoveryPrefix = "/discovery";
     private const string KeysPrefix = "/v2/keys";
     private const string AuthPrefix = "/v2/auth";
     private const string BackupPath = "/v2/backup";
+    private const string IsJoining = "this member is still receiving the data of its cluster: ask another one";
     private const string HtmlText = "text/html; charset=utf-8";
 
     public async Task HandleAsync(HttpContext context)
@@ -59,6 +62,12 @@ internal sealed class ClientHandler(
             return;
         }
 
+        if (health.Divergence is { } divergence && !IsAboutMemberItself(clean))
+        {
+            await SendToOtherMemberAsync(context, divergence);
+            return;
+        }
+
         if (!servesV2Keys && (KeyOf(clean) is not null || clean.StartsWith(DiscoveryPrefix, StringComparison.Ordinal)))
         {
             await Reply.RefuseAsync(context, StatusCodes.Status404NotFound, "this member runs with --enable-v2=false: use the v3 API");
@@ -67,6 +76,13 @@ internal sealed class ClientHandler(
 
         try
         {
+            // Until then the store is empty or old, and so are its users and roles.
+            if (!member.HasJoined && UsesStore(context.Request, clean) && !await member.WaitForJoinAsync(context.RequestAborted))
+            {
+                await SendToOtherMemberAsync(context, IsJoining);
+                return;
+            }
+
             if (KeyOf(clean) is { } key)
             {
                 await keys.HandleAsync(context, key, target.Query);
@@ -88,6 +104,26 @@ internal sealed class ClientHandler(
             // This member is stopping and cannot answer. Break the connection, because every client then asks another member.
             context.Abort();
         }
+    }
+
+    private static bool IsAboutMemberItself(string path) =>
+        ProbeHandler.Takes(path) || path is "/version" or "/metrics" or "/v2/stats/self";
+
+    private static bool UsesStore(HttpRequest request, string path) =>
+        KeyOf(path) is not null || V3Handler.Takes(request, path) || path == BackupPath
+        || path.StartsWith(AuthPrefix, StringComparison.Ordinal) || path.StartsWith(DiscoveryPrefix, StringComparison.Ordinal);
+
+    /// <summary>Both forms make a client ask another member.</summary>
+    private static Task SendToOtherMemberAsync(HttpContext context, string reason)
+    {
+        if (GrpcCall.Is(context.Request))
+        {
+            GrpcCall.Refuse(context.Response, new(RpcCode.Unavailable, reason));
+            return Task.CompletedTask;
+        }
+
+        Reply.MarkNotApplied(context);
+        return Reply.MessageAsync(context, StatusCodes.Status503ServiceUnavailable, reason);
     }
 
     private static string? KeyOf(string path) => path == KeysPrefix ? "/" : path.StartsWith(KeysPrefix + "/", StringComparison.Ordinal) ? path[KeysPrefix.Length..] : null;

@@ -48,7 +48,7 @@ internal sealed partial class ConsensusLoop
     private void ShortenLog()
     {
         long storeBytes = machine.Bytes;
-        if (snapshots.KeepUp(new(_applied, node.Members), storeBytes, node.NeedsSnapshot, machine.TakeSnapshot) is { } covered)
+        if (snapshots.KeepUp(new(_applied, node.Members), storeBytes, node.NeedsSnapshot, Capture) is { } covered)
         {
             node.Compact(covered, snapshots.BytesForPeers(storeBytes));
             // Keep the log from the previous snapshot on. If the newest snapshot is damaged, a restart uses the previous one.
@@ -59,6 +59,12 @@ internal sealed partial class ConsensusLoop
         {
             node.Trim();
         }
+    }
+
+    private ISnapshot Capture(LogPosition position)
+    {
+        snapshots.SaveTerms(node.CommittedTerms);
+        return machine.TakeSnapshot(position);
     }
 
     /// <summary>
@@ -108,6 +114,7 @@ internal sealed partial class ConsensusLoop
                 throw new InvalidOperationException($"the core installs a snapshot at {snapshot.Index} that has not arrived");
             }
 
+            snapshots.SaveTerms(arrived.Message.Terms);
             storage.Install(ready, snapshots.PathOf(snapshot.Position), arrived.StagedPath);
             snapshots.OnInstalled(snapshot.Position);
             Restore(arrived.Content, snapshots.PathOf(snapshot.Position));
@@ -215,6 +222,11 @@ internal sealed partial class ConsensusLoop
     {
         Volatile.Write(ref _pendingCount, _pending.Count + _held.Count);
         Volatile.Write(ref _awaitedIndex, _reads.AwaitedIndex);
+        if (node.HasDiverged)
+        {
+            _diverged.Cancel();
+        }
+
         var before = _status;
         if (node.Role == before.Role && node.Leader == before.Leader && node.Term == before.Term)
         {

@@ -13,9 +13,11 @@ namespace Coreutil.Etcd.Server.Consensus;
 /// may send early, persist, send the other messages, apply. The order makes it safe (README.md of Coreutil.Raft): a peer or client gets an
 /// answer only after the data is on the disk. All waiting inputs form one batch and share one sync.
 /// </summary>
+#pragma warning disable CA1001 // A source without a timer holds nothing to dispose.
 internal sealed partial class ConsensusLoop(
     RaftNode node, LogStorage storage, IStateMachine machine, SnapshotKeeper snapshots, IPeerTransport peers, MemberMetrics metrics,
     LoopTimes times, ClusterClock time, ILogger logger)
+#pragma warning restore CA1001
 {
     private const int MaximumBatch = 1024;
     private static readonly TimeSpan _sweepInterval = TimeSpan.FromSeconds(1);
@@ -33,6 +35,7 @@ internal sealed partial class ConsensusLoop(
     private readonly PendingReads _reads = new((ulong)Random.Shared.NextInt64());
     private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _diverged = new();
     private ConsensusStatus _status = new(RaftRole.Follower, null, 0, time.GetUtcNow());
     private Input.SnapshotReceived? _arrivedSnapshot;
     private TaskCompletionSource? _ping;
@@ -46,6 +49,8 @@ internal sealed partial class ConsensusLoop(
     private long _nextSweep;
     private long _watchesEndAt = long.MaxValue;
     private long _persistingSince;
+    private long _stepsAtLastTick;
+    private volatile bool _appliesLongCommand;
     private bool _haveMembersChanged;
     private int _isTickDue;
     private int _pendingCount;
@@ -58,8 +63,16 @@ internal sealed partial class ConsensusLoop(
     /// <summary>Completes when this member has been removed from its cluster.</summary>
     public Task Removed => _removed.Task;
 
+    /// <summary>Cancelled when the leader turns out to lack entries that this member has committed. The loop then only idles.</summary>
+    public CancellationToken Diverged => _diverged.Token;
+
+    /// <summary>Grows with each applied entry, and within a long one.</summary>
+    public long WorkDone => (long)AppliedIndex + machine.Steps;
+
     /// <summary>The clock of the cluster.</summary>
     public TimeProvider Time => time;
+
+    public LoopTimes Times => times;
 
     public ConsensusStatus Status => Volatile.Read(ref _status);
 
@@ -149,7 +162,7 @@ internal sealed partial class ConsensusLoop(
     {
         if (input is Input.Received(Message.Heartbeat heartbeat))
         {
-            AnswerWhileDiskWorks(heartbeat);
+            AnswerWhileHeldUp(heartbeat);
         }
 
         return TryWrite(input);
@@ -336,22 +349,28 @@ internal sealed partial class ConsensusLoop(
     /// <summary>True if a disk write has lasted longer than a heartbeat, but not so long that another member should take over.</summary>
     private bool DoesDiskHoldUp => DiskWait is var stuck && stuck > times.Tick && stuck < times.LongestDiskWait;
 
+    private bool IsHeldUp => DoesDiskHoldUp || _appliesLongCommand;
+
     /// <summary>
-    /// Answers the leader's heartbeat while the disk blocks the loop. Otherwise slow disks of followers would cost the leader its quorum. The answer confirms
-    /// only which leader this member follows, and that needs no disk write. A vote for another member that is still being written has not been sent yet.
+    /// Answers the leader's heartbeat while the disk or a long command blocks the loop. Otherwise slow followers would cost the leader its
+    /// quorum. The answer confirms only which leader this member follows, and that needs no disk write. A vote for another member that is
+    /// still being written has not been sent yet.
     /// </summary>
-    private void AnswerWhileDiskWorks(Message.Heartbeat heartbeat)
+    private void AnswerWhileHeldUp(Message.Heartbeat heartbeat)
     {
-        if (DoesDiskHoldUp && Status is { } status && status.Leader == heartbeat.From && status.Term == heartbeat.Term)
+        if (IsHeldUp && Status is { } status && status.Leader == heartbeat.From && status.Term == heartbeat.Term)
         {
             peers.Send([new Message.AnswerHeartbeat(node.Id, heartbeat.From, heartbeat.Term, heartbeat.ReadRound)]);
         }
     }
 
-    /// <summary>Runs on a timer thread. While the disk blocks a leader's loop, the followers still receive heartbeats for a limited time.</summary>
+    /// <summary>Runs on a timer thread. While a leader's loop is held up, the followers still receive heartbeats.</summary>
     private void OnTimer()
     {
-        if (DoesDiskHoldUp)
+        bool hasMissedTick = Volatile.Read(ref _isTickDue) == 1;
+        long steps = machine.Steps;
+        _appliesLongCommand = Interlocked.Exchange(ref _stepsAtLastTick, steps) != steps && hasMissedTick;
+        if (IsHeldUp)
         {
             peers.RepeatHeartbeats();
         }

@@ -14,6 +14,9 @@ internal interface IStateMachine
     /// <summary>The approximate memory of the state. It decides when a snapshot is worth its cost.</summary>
     long Bytes { get; }
 
+    /// <summary>Grows while a command is applied, with each key that it changes. Any thread may read it.</summary>
+    long Steps { get; }
+
     ImmutableArray<Member> Members { get; }
 
     /// <summary>The command formats that every member and learner has announced to read.</summary>

@@ -103,6 +103,9 @@ internal sealed partial class SnapshotKeeper(
         return isNews ? written : null;
     }
 
+    /// <summary>Call it before a snapshot is written or installed.</summary>
+    public void SaveTerms(TermHistory terms) => TermFile.Write(directory, terms);
+
     public string PathOf(LogPosition position) => Path.Combine(directory, SnapshotFile.NameOf(position));
 
     /// <summary>A snapshot from the leader counts like one that this member has written.</summary>

@@ -22,6 +22,8 @@ internal sealed class KeyStore(StoreView start)
     /// <summary>The sum of all moves of the cluster's time.</summary>
     public TimeSpan TimeShift { get; private set; } = start.TimeShift;
 
+    public StepCounter Steps { get; } = new();
+
     /// <summary>The store as readers see it. It is replaced as a whole after each command.</summary>
     public StoreView View => _published ?? WaitForView();
 
@@ -58,7 +60,7 @@ internal sealed class KeyStore(StoreView start)
         var outcome = ChangeTree(command);
         if (_view.V3 is not null && command.Space == StoreSpace.Keys && !outcome.Events.IsEmpty)
         {
-            var edit = new StoreEdit(_view, _deadlines, command.Now);
+            var edit = new StoreEdit(_view, _deadlines, command.Now, Steps);
             edit.Follow(command, outcome.Events);
             _view = edit.Finish();
             outcome = outcome with { Events = outcome.Events.AddRange(edit.Events), Index = _view.Index };
@@ -70,7 +72,7 @@ internal sealed class KeyStore(StoreView start)
 
     public V3Outcome Apply(V3Command command, DateTimeOffset now)
     {
-        (_view, var outcome) = V3Commands.Apply(_view, command, _deadlines, now);
+        (_view, var outcome) = V3Commands.Apply(_view, command, _deadlines, now, Steps);
         _published = _view;
         return outcome;
     }

@@ -8,7 +8,7 @@ namespace Coreutil.Etcd.Server.Keyspace;
 /// <summary>
 /// The changes of one command, made to the entries of v3 and the tree of v2 together. README.md has the invariant between the two.
 /// </summary>
-internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOffset now)
+internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOffset now, StepCounter steps)
 {
     private readonly TreeEdit _tree = new(start, deadlines, now);
     private long _revision = start.V3!.Revision;
@@ -187,6 +187,7 @@ internal sealed class StoreEdit(StoreView start, TtlQueue deadlines, DateTimeOff
     {
         History = History.Append([change]);
         _hasChanges = true;
+        steps.Step();
     }
 
     private void Detach(KeyEntry entry)

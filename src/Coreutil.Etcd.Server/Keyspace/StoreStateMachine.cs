@@ -64,6 +64,8 @@ internal sealed class StoreStateMachine : IStateMachine
 
     public long Bytes => Store.View.Bytes + (Store.View.V3?.History.Bytes ?? 0);
 
+    public long Steps => Store.Steps.Count;
+
     public ImmutableArray<Member> Members => ClusterRecords.Members(Store.View);
 
     public FormatRange CommonCommandFormats
@@ -227,6 +229,7 @@ internal sealed class StoreStateMachine : IStateMachine
         foreach (var occurred in events)
         {
             Watchers.Publish(occurred);
+            Store.Steps.Step();
         }
 
         if (Store.View.V3 is { } v3)

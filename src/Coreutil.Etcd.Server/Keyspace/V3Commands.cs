@@ -10,7 +10,8 @@ internal static class V3Commands
     /// <summary>The refusal of a <see cref="V3Command.Revoke"/> whose client must be checked again.</summary>
     public static readonly RpcError LeaseHasNewKey = V3Errors.Of(RpcCode.Unavailable, "keys keep joining the lease: revoke it again");
 
-    public static (StoreView View, V3Outcome Outcome) Apply(StoreView view, V3Command command, TtlQueue deadlines, DateTimeOffset now)
+    public static (StoreView View, V3Outcome Outcome) Apply(
+        StoreView view, V3Command command, TtlQueue deadlines, DateTimeOffset now, StepCounter steps)
     {
         if (view.V3 is not { } start)
         {
@@ -18,7 +19,7 @@ internal static class V3Commands
             return (V3Records.WithSwitch(view) with { V3 = TakeOver(view) }, V3Outcome.Done);
         }
 
-        var edit = new StoreEdit(view, deadlines, now);
+        var edit = new StoreEdit(view, deadlines, now, steps);
         var outcome = command switch
         {
             V3Command.Txn txn => new Transaction(start, edit).Run(txn.Request),

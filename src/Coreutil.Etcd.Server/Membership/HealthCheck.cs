@@ -14,7 +14,8 @@ namespace Coreutil.Etcd.Server.Membership;
 /// proves nothing, because a member with a full or hanging disk stays connected. And the trouble of one member says nothing about another.
 /// </summary>
 /// <param name="patience">How long a quorum may take to confirm the leader.</param>
-internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption, TimeSpan patience)
+/// <param name="divergence">The words for a member that has diverged.</param>
+internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption, TimeSpan patience, string divergence)
 {
     private const string DiskIsFull = "no space left on the disk of the log: make room, and the member continues by itself";
 
@@ -28,10 +29,18 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
         }
     }
 
+    /// <summary>Why this member answers no client any more, with the steps to take. Null unless it has diverged.</summary>
+    public string? Divergence => member.Loop.Diverged.IsCancellationRequested ? divergence : null;
+
     /// <summary>Asks a quorum to confirm the leader. Upstream etcd instead waits until the log grows (etcd.md §8.4).</summary>
     public async Task<HealthReport> OfSelfAsync(CancellationToken cancel)
     {
-        // This comes first, because a loop that waits for room neither follows the elections nor answers reads.
+        if (Divergence is { } reason)
+        {
+            return HealthReport.Unhealthy(reason, HealthReport.Diverged);
+        }
+
+        // This comes early, because a loop that waits for room neither follows the elections nor answers reads.
         if (member.Loop.IsDiskFull)
         {
             return HealthReport.Unhealthy(DiskIsFull, HealthReport.DiskFull);
@@ -74,7 +83,7 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
 
         var silent =
             HealthReport.Unhealthy($"member {new NodeId(id)} does not answer member {member.Self.IdText}", HealthReport.Unreachable);
-        if (member.Transport.Find(new NodeId(id)) is not { ActiveSince: not null } peer)
+        if (member.Transport.Find(new NodeId(id)) is not { Answers: true } peer)
         {
             return silent;
         }
@@ -105,9 +114,13 @@ internal sealed class HealthCheck(LocalMember member, CorruptionCheck corruption
     private string? DescribeLag()
     {
         var (applied, awaited) = (member.Loop.AppliedIndex, member.Loop.AwaitedIndex);
-        return awaited > applied
-            ? string.Create(CultureInfo.InvariantCulture, $"it does not keep up with the leader: it has {applied} of {awaited} entries")
-            : null;
+        if (awaited <= applied)
+        {
+            return null;
+        }
+
+        return member.SnapshotFailure
+            ?? string.Create(CultureInfo.InvariantCulture, $"it does not keep up with the leader: it has {applied} of {awaited} entries");
     }
 
     private async Task<bool> IsConfirmedAsync(CancellationToken cancel)

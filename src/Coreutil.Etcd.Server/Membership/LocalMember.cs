@@ -37,10 +37,43 @@ internal sealed class LocalMember(Member self, ulong clusterId, ReplicatedStore 
     /// <summary>The leader's entry in the member list. Null while there is no leader.</summary>
     public Member? Leader => Loop.Status.Leader is { } id ? All.FirstOrDefault(known => known.Id == id.Value) : null;
 
+    /// <inheritdoc cref="Settings.IMemberStore.HasJoined"/>
+    public bool HasJoined => field = field || All.Any(known => known.Id == self.Id);
+
     public bool IsLearner => All.Any(known => known.Id == self.Id && known.IsLearner);
+
+    /// <summary>Why the leader's last snapshot could not be saved, or null.</summary>
+    public string? SnapshotFailure { get; set; }
 
     /// <summary>The IDs of the members that could take a vote now, with commas. Only a leader knows any.</summary>
     public string CaughtUpText => string.Join(',', Loop.CaughtUp.Where(id => IsConnectedTo(id.Value)));
+
+    /// <summary>Returns false if the member has not joined within the time limit of a request.</summary>
+    public async Task<bool> WaitForJoinAsync(CancellationToken cancel)
+    {
+        for (long started = Loop.Time.GetTimestamp(); !HasJoined; await Task.Delay(Loop.Times.Tick, Loop.Time, cancel))
+        {
+            if (Loop.Time.GetElapsedTime(started) >= Loop.Times.Request)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Returns the ID for a member that is added now. It is never that of a removed one, which all members would refuse.</summary>
+    public ulong NewMemberId(ImmutableArray<string> peerUrls, string token = "")
+    {
+        for (var added = Loop.Time.GetUtcNow(); ; added = added.AddSeconds(1))
+        {
+            ulong id = MemberIdentity.MemberId(peerUrls, token, added);
+            if (!ClusterRecords.IsRemoved(store.View, id))
+            {
+                return id;
+            }
+        }
+    }
 
     /// <summary>True for a member that has started, and that this member reaches.</summary>
     public bool IsAvailable(Member known) => known.Id == self.Id || (known.Name.Length > 0 && IsConnectedTo(known.Id));

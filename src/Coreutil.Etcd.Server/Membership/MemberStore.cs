@@ -7,9 +7,9 @@ namespace Coreutil.Etcd.Server.Membership;
 /// <summary>Shows this member's store to the <see cref="IPeerRules"/>.</summary>
 internal sealed class MemberStore(LocalMember member) : IMemberStore
 {
-    private bool _hasJoined;
+    public bool HasJoined => member.HasJoined;
 
-    public bool HasJoined => _hasJoined = _hasJoined || member.All.Any(known => known.Id == member.Self.Id);
+    public bool HasLeader => member.Loop.Status.HasLeader;
 
     public string MemberId => member.Self.IdText;
 

@@ -84,7 +84,7 @@ internal static class MessageCodec
             FrameType.TimeoutNow => new Message.TimeoutNow(from, to, term),
             FrameType.Propose => new Message.Propose(from, to, term, ReadProposals(ref reader)),
             FrameType.RequestReadIndex => new Message.RequestReadIndex(from, to, ReadNumbers(ref reader)),
-            FrameType.AnswerReadIndex => new Message.AnswerReadIndex(from, to, reader.Number(), ReadNumbers(ref reader)),
+            FrameType.AnswerReadIndex => new Message.AnswerReadIndex(from, to, reader.Number(), ReadNumbers(ref reader), term),
             _ => throw new MalformedMessageException($"a message of type {(byte)type}, unknown to this release"),
         };
         return reader.IsAtEnd ? message : throw new MalformedMessageException($"{reader.Left} bytes too many in a {type}");

@@ -18,6 +18,9 @@ internal sealed record PeerContext(
 {
     /// <summary>This member's protected keys, in the form of <see cref="PeerHeaders.TextOf"/>.</summary>
     public string ProtectedKeys { get; init; } = "";
+
+    /// <summary>Returns this member's peer URLs as its log has them, or none.</summary>
+    public Func<ImmutableArray<string>> ListOwnUrls { get; init; } = () => [];
 }
 
 /// <summary>
@@ -47,7 +50,9 @@ internal sealed partial class Peer : IAsyncDisposable
     private readonly PeerOutbox _others;
     private ImmutableArray<string> _urls;
     private string _lastTrouble = "";
+    private volatile string? _lastOpenedUrl;
     private volatile bool _hasOtherFrames;
+    private volatile bool _isRefusing;
     private int _openReaders;
     private long _activeSince;
     private long _reportedUnreachable;
@@ -73,6 +78,12 @@ internal sealed partial class Peer : IAsyncDisposable
 
     /// <summary>Since when both streams from the peer are open. Null if one is not.</summary>
     public DateTimeOffset? ActiveSince => Interlocked.Read(ref _activeSince) is > 0 and var ticks ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
+
+    /// <summary>The URL for single requests: the one at which a stream was opened last, or else the first.</summary>
+    public string? Url => _lastOpenedUrl is { } opened && Urls.Contains(opened) ? opened : Urls.FirstOrDefault();
+
+    /// <summary>True if the member runs: its streams are open, or it has refused the last one with a reason.</summary>
+    public bool Answers => ActiveSince is not null || _isRefusing;
 
     public PeerOutbox? Outbox(string stream) => stream == _streams[0] ? _appends : stream == _streams[1] ? _others : null;
 
@@ -108,7 +119,7 @@ internal sealed partial class Peer : IAsyncDisposable
     /// <summary>Sends a request to the peer's port. Null if the peer does not answer or refuses.</summary>
     public async Task<string?> AskAsync(HttpMethod method, string path, CancellationToken cancel)
     {
-        if (Urls.FirstOrDefault() is not { } url)
+        if (Url is not { } url)
         {
             return null;
         }
@@ -120,7 +131,7 @@ internal sealed partial class Peer : IAsyncDisposable
             using var reply = await _context.Http.SendAsync(request, deadline.Token);
             return reply.StatusCode == HttpStatusCode.OK ? await reply.Content.ReadAsStringAsync(deadline.Token) : null;
         }
-        catch (Exception failure) when (!cancel.IsCancellationRequested && failure is HttpRequestException or IOException or OperationCanceledException)
+        catch (Exception failure) when (!cancel.IsCancellationRequested && PeerHttp.IsFailure(failure))
         {
             return null;
         }
@@ -167,7 +178,7 @@ internal sealed partial class Peer : IAsyncDisposable
                 await Task.Delay(pause, _context.Time, _stopping.Token);
                 pause = pause * 2 < _longestPause ? pause * 2 : _longestPause;
             }
-            catch (Exception ended) when (_stopping.IsCancellationRequested && ended is OperationCanceledException or HttpRequestException or IOException)
+            catch (Exception ended) when (_stopping.IsCancellationRequested && PeerHttp.IsFailure(ended))
             {
                 // Ignore a connection that failed while this member was stopping.
                 return;
@@ -184,7 +195,9 @@ internal sealed partial class Peer : IAsyncDisposable
         {
             patience.CancelAfter(_context.ReadPatience);
             using var request = PeerHeaders.Request(HttpMethod.Get, url + PeerHeaders.StreamPath + stream, _context.Cluster, _context.Self, Id);
+            request.Headers.TryAddWithoutValidation(PeerHeaders.PeerUrls, string.Join(',', _context.ListOwnUrls()));
             using var reply = await _context.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, patience.Token);
+            _isRefusing = !reply.IsSuccessStatusCode;
             if (!reply.IsSuccessStatusCode)
             {
                 await OnRefusedAsync(url, reply, patience.Token);
@@ -208,8 +221,9 @@ internal sealed partial class Peer : IAsyncDisposable
         {
             LogMalformed(_context.Log, Id, url, malformed.Message);
         }
-        catch (Exception failure) when (!_stopping.IsCancellationRequested && failure is HttpRequestException or IOException or OperationCanceledException)
+        catch (Exception failure) when (!_stopping.IsCancellationRequested && PeerHttp.IsFailure(failure))
         {
+            _isRefusing = false;
             var cause = failure.GetBaseException() as SocketException;
             OnTrouble(url, failure is OperationCanceledException ? "it is silent" : failure.GetBaseException().Message);
             if (!wasOpen && cause?.SocketErrorCode == SocketError.ConnectionRefused)
@@ -302,6 +316,7 @@ internal sealed partial class Peer : IAsyncDisposable
 
     private void OnOpened(string url, HttpResponseMessage reply)
     {
+        _lastOpenedUrl = url;
         if (reply.Headers.TryGetValues(PeerHeaders.Time, out var times) && long.TryParse(times.First(), out long ticks))
         {
             var skew = new DateTimeOffset(Math.Clamp(ticks, 0, DateTimeOffset.MaxValue.Ticks), TimeSpan.Zero) - _context.Time.GetUtcNow();

@@ -18,6 +18,12 @@ internal static class PeerHeaders
     /// <summary>The keys of --protected-keys. Each member uses its own list, so all members must have the same.</summary>
     public const string ProtectedKeys = "X-Coreutil-Protected-Keys";
 
+    /// <summary>The sender's own peer URLs, with commas, for a member whose log does not have them yet.</summary>
+    public const string PeerUrls = "X-Coreutil-Peer-Urls";
+
+    /// <summary>The <see cref="TermHistory"/> of a snapshot.</summary>
+    public const string Terms = "X-Coreutil-Terms";
+
     public const string StreamPath = "/coreutil/stream/";
     public const string SnapshotPath = "/coreutil/snapshot";
     public const string LeaderPath = "/coreutil/leader/";

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Text;
 using Coreutil.Core.Net;
 using Coreutil.Core.Tls;
@@ -7,6 +8,10 @@ namespace Coreutil.Etcd.Server.Peers;
 /// <summary>The client side of peer connections. It presents this member's certificate if a peer asks for one, and verifies the peers' certificates.</summary>
 internal static class PeerHttp
 {
+    /// <summary>True for each failure of a request to a peer. HttpClient lets some errors of a new socket pass unwrapped.</summary>
+    public static bool IsFailure(Exception failure) =>
+        failure is HttpRequestException or IOException or SocketException or OperationCanceledException;
+
     /// <exception cref="TlsFilesException">The files cannot be used.</exception>
     public static SocketsHttpHandler CreateHandler(TlsSettings tls, TimeSpan dialTimeout)
     {
@@ -14,6 +19,8 @@ internal static class PeerHttp
         {
             ConnectTimeout = dialTimeout,
             PooledConnectionIdleTimeout = TimeSpan.FromMinutes(1),
+            // A member whose disk is slow needs a while to find out whether a snapshot fits.
+            Expect100ContinueTimeout = TimeSpan.FromSeconds(10),
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Coreutil.Core.Tasks;
 using Coreutil.Core.Tls;
 using Coreutil.Etcd.Api;
 using Coreutil.Etcd.Server.Consensus;
@@ -14,12 +15,19 @@ internal sealed partial class PeerTransport : IPeerTransport, IAsyncDisposable
     private static readonly TimeSpan _dialPatience = TimeSpan.FromSeconds(1);
     private readonly HttpClient _http;
     private readonly PeerContext _context;
+    private readonly SnapshotTransfer _transfer;
     private readonly SnapshotSender _snapshots;
+    private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _removed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<Task> _leaving = [];
     private readonly Lock _lock = new();
+
+    /// <summary>The peers that no list of the log has named yet.</summary>
+    private readonly HashSet<NodeId> _newcomers = [];
+
     private ImmutableDictionary<NodeId, Peer> _peers = ImmutableDictionary<NodeId, Peer>.Empty;
     private ImmutableArray<Message> _lastHeartbeats = [];
+    private ImmutableArray<string> _ownUrls = [];
     private Func<Input, bool>? _post;
 
     /// <param name="snapshotPath">Gives the file of a snapshot by its position.</param>
@@ -32,8 +40,10 @@ internal sealed partial class PeerTransport : IPeerTransport, IAsyncDisposable
         _context = new PeerContext(self, cluster, _http, patience, input => _post?.Invoke(input) ?? false, OnRemoved, metrics, time, logger)
         {
             ProtectedKeys = protectedKeys.IsDefault ? "" : PeerHeaders.TextOf(protectedKeys),
+            ListOwnUrls = () => _ownUrls,
         };
-        _snapshots = new SnapshotSender(_context, snapshotPath);
+        _transfer = new(_context, snapshotPath);
+        _snapshots = new(TransferAsync, ReportAsync);
     }
 
     /// <summary>Completes when another member says that this member was removed from the cluster.</summary>
@@ -65,7 +75,7 @@ internal sealed partial class PeerTransport : IPeerTransport, IAsyncDisposable
 
             if (message is Message.InstallSnapshot install)
             {
-                _snapshots.Start(peer, install);
+                _snapshots.Start(install);
             }
             else
             {
@@ -93,12 +103,15 @@ internal sealed partial class PeerTransport : IPeerTransport, IAsyncDisposable
         lock (_lock)
         {
             var others = members.Where(member => member.Id != _context.Self.Value).ToDictionary(member => new NodeId(member.Id));
-            // A joining member knows some peers before the log contains the member list, and must keep them. A removed member learns of its removal when it
-            // opens its next stream.
-            bool isMember = others.Count < members.Length;
-            foreach (var gone in _peers.Values.Where(peer => isMember && !others.ContainsKey(peer.Id)).ToArray())
+            var own = members.FirstOrDefault(member => member.Id == _context.Self.Value);
+            _ownUrls = own?.PeerUrls ?? _ownUrls;
+            _newcomers.ExceptWith(others.Keys);
+
+            // A list without this member is from before its join. A removed member learns of its removal when it opens its next stream.
+            foreach (var gone in _peers.Values.Where(peer => own is not null && IsGone(peer)).ToArray())
             {
                 _peers = _peers.Remove(gone.Id);
+                _newcomers.Remove(gone.Id);
                 _leaving.Add(LeaveAsync(gone));
             }
 
@@ -110,9 +123,24 @@ internal sealed partial class PeerTransport : IPeerTransport, IAsyncDisposable
                 }
                 else
                 {
-                    _peers = _peers.Add(id, new Peer(_context, id, member.PeerUrls));
-                    LogAdded(_context.Log, id, string.Join(',', member.PeerUrls));
+                    Add(id, member.PeerUrls);
                 }
+            }
+
+            // A newcomer that answers may be the leader that sends this very part of the log.
+            bool IsGone(Peer peer) => !others.ContainsKey(peer.Id) && !(_newcomers.Contains(peer.Id) && peer.ActiveSince is not null);
+        }
+    }
+
+    /// <summary>Connects to a member that the log will name later. It may be the leader that has to send that log.</summary>
+    public void Meet(NodeId id, ImmutableArray<string> urls)
+    {
+        lock (_lock)
+        {
+            if (id != _context.Self && !_peers.ContainsKey(id) && !_stopping.IsCancellationRequested)
+            {
+                _newcomers.Add(id);
+                Add(id, urls);
             }
         }
     }
@@ -134,9 +162,29 @@ internal sealed partial class PeerTransport : IPeerTransport, IAsyncDisposable
             _peers = _peers.Clear();
         }
 
-        await _snapshots.DisposeAsync();
+        await _stopping.CancelAsync();
+        await _snapshots.WaitAsync();
         await Task.WhenAll(peers.Select(peer => peer.DisposeAsync().AsTask()).Concat(_leaving));
         _http.Dispose();
+    }
+
+    private void Add(NodeId id, ImmutableArray<string> urls)
+    {
+        _peers = _peers.Add(id, new Peer(_context, id, urls));
+        LogAdded(_context.Log, id, string.Join(',', urls));
+    }
+
+    /// <summary>Leaves the consensus loop's thread, which must not wait for a file.</summary>
+    private Task<bool> TransferAsync(Message.InstallSnapshot message) =>
+        Task.Run(async () => Find(message.To) is { } peer && await _transfer.SendAsync(peer, message, _stopping.Token));
+
+    /// <summary>Tries again while the loop's queue is full.</summary>
+    private async Task ReportAsync(Input.SnapshotSent result)
+    {
+        while (!_context.Post(result) && !_stopping.IsCancellationRequested)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), _context.Time, _stopping.Token).EndAsync();
+        }
     }
 
     /// <summary>Disconnects from a removed member after one second, so that the message about its removal can still arrive.</summary>

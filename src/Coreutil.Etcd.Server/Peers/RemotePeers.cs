@@ -41,8 +41,8 @@ internal sealed class RemotePeers(TlsSettings tls, TimeSpan patience) : IDisposa
                     ? $"{url} does not know the members yet"
                     : $"{url} answers {(int)reply.StatusCode} to /members: it is no peer of an etcd 2 cluster";
             }
-            catch (Exception unreachable) when (unreachable is HttpRequestException or IOException or JsonException
-                || (unreachable is OperationCanceledException && !cancel.IsCancellationRequested))
+            catch (Exception unreachable) when (unreachable is JsonException
+                || (PeerHttp.IsFailure(unreachable) && !(unreachable is OperationCanceledException && cancel.IsCancellationRequested)))
             {
                 failure = $"{url}: {(unreachable is OperationCanceledException ? "no answer in time" : unreachable.GetBaseException().Message)}";
             }

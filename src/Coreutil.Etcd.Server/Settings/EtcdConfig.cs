@@ -140,6 +140,9 @@ public sealed record EtcdConfig
     /// <summary>Null: every client that the peer port admits is a member.</summary>
     public IPeerRules? PeerRules { get; init; }
 
+    /// <summary>The command that manages this member, <c>setup</c> or <c>node</c>, for the advice in messages. Otherwise null.</summary>
+    public string? ManagingApplet { get; init; }
+
     /// <summary>Null: no key belongs to a unit.</summary>
     public IUnitKeyRules? UnitKeyRules { get; init; }
 

@@ -50,6 +50,8 @@ public interface IMemberStore
     /// <summary>False while a new member has not received the entry that added it. Its keys are older than its join until then.</summary>
     bool HasJoined { get; }
 
+    bool HasLeader { get; }
+
     string MemberId { get; }
 
     bool IsRemoved(string memberId);

@@ -50,7 +50,7 @@ internal static partial class LossRecord
 
     [LoggerMessage(
         EventId = 112, Level = LogLevel.Warning,
-        Message = "etcdserver: this member has lost entries of its log, and does not vote until a new leader has sent them again")]
+        Message = "etcdserver: this member has lost entries of its log, and cannot lead until a leader has sent them again")]
     private static partial void LogWaiting(ILogger logger);
 
     [LoggerMessage(

@@ -6,6 +6,7 @@ namespace Coreutil.Fleet.Overview;
 public static class EtcdAlarms
 {
     public const string DiskFull = HealthReport.DiskFull;
+    public const string Diverged = HealthReport.Diverged;
 
     /// <summary>The words are those of upstream etcd, whose members report no codes.</summary>
     private static readonly (string Name, string[] Words)[] _alarms =
@@ -13,6 +14,7 @@ public static class EtcdAlarms
         (DiskFull, ["no space left"]),
         (HealthReport.StoreFull, ["NOSPACE"]),
         (HealthReport.DataDiffers, ["CORRUPT"]),
+        (Diverged, []),
     ];
 
     public static IEnumerable<string> Names => _alarms.Select(alarm => alarm.Name);

@@ -17,20 +17,32 @@ public sealed record EtcdHealth(string Summary, ImmutableArray<MemberRow> Member
     public static EtcdHealth Of(IEnumerable<MemberRow> rows)
     {
         ImmutableArray<MemberRow> members = [.. rows.OrderBy(member => member.Id, StringComparer.Ordinal)];
-        int healthy = members.Count(member => member.State == MemberRow.Healthy);
-        int unknown = members.Count(member => member.State == MemberRow.Unknown);
-        string all = members.Length == 1 ? "1 member" : $"{members.Length} members";
-        if (unknown == members.Length)
+        var voters = members.RemoveAll(member => member.IsLearner);
+        string learners = (members.Length - voters.Length) switch
         {
-            return new($"health of {all} unknown", members);
-        }
-
-        return new(unknown == 0 ? $"{healthy} of {all} healthy" : $"{healthy} of {all} healthy, {unknown} unknown", members);
+            0 => "",
+            1 => ", and 1 learner without a vote",
+            var count => $", and {count} learners without a vote",
+        };
+        return new(Summarize(voters) + learners, members);
     }
 
     public bool Equals(EtcdHealth? other) => other is not null && Summary == other.Summary && Members.SequenceEqual(other.Members);
 
     public override int GetHashCode() => Summary.GetHashCode(StringComparison.Ordinal);
+
+    private static string Summarize(ImmutableArray<MemberRow> voters)
+    {
+        int healthy = voters.Count(member => member.State == MemberRow.Healthy);
+        int unknown = voters.Count(member => member.State == MemberRow.Unknown);
+        string all = voters.Length == 1 ? "1 member" : $"{voters.Length} members";
+        if (unknown == voters.Length)
+        {
+            return $"health of {all} unknown";
+        }
+
+        return unknown == 0 ? $"{healthy} of {all} healthy" : $"{healthy} of {all} healthy, {unknown} unknown";
+    }
 }
 
 /// <param name="Address">The host of the member's peer URL, because its client URLs may all name localhost.</param>
@@ -47,6 +59,10 @@ public sealed record MemberRow(string Id, string Name, string Address, string Ma
     /// <summary>The member cannot be reached. Without a quorum the others are unhealthy too, but they give their own reasons.</summary>
     [JsonIgnore]
     public bool IsSilent => State == Unhealthy && Has(HealthReport.Unreachable, _wordsOfSilence);
+
+    /// <summary>The member has no vote, because it still catches up or waits for its promotion.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsLearner { get; init; }
 
     /// <inheritdoc cref="HealthReport.Codes"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -69,11 +85,12 @@ public sealed record MemberRow(string Id, string Name, string Address, string Ma
         var (state, detail) = found.Report switch
         {
             { Doubt: { } doubt } => (Unknown, doubt),
-            { IsHealthy: true, Alarm: var alarm } => (Healthy, alarm ?? ""),
+            { IsHealthy: true, Alarm: var alarm } => (Healthy, alarm ?? (found.Member.IsLearner ? "it is a learner, and has no vote" : "")),
             { Reason: var reason } => (Unhealthy, reason ?? "it gives no reason: see its log"),
         };
         return new(found.Member.IdText, found.Member.Name, found.Member.PeerHost, machine, state, detail)
         {
+            IsLearner = found.Member.IsLearner,
             Codes = found.Report.Codes,
             Unheard = found.Report.Unheard,
         };

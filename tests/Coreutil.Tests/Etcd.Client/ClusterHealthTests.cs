@@ -37,6 +37,7 @@ public sealed class ClusterHealthTests
             (context.Response.StatusCode, string body) = context.Request.Path.Value switch
             {
                 "/v2/members" => (200, $$"""{"members":[{{list}}]}"""),
+                "/v2/members/voters" when relayed is not null => (200, $$"""{"members":[{{list}}]}"""),
                 "/v2/stats/health" when relayed is not null => (200, $$"""{"members":[{{relayed}}]}"""),
                 "/well/health" when !hasPassword => (200, """{"health":"true","reason":""}"""),
                 "/ill/health" => (503, """{"health":"false","reason":"ill"}"""),

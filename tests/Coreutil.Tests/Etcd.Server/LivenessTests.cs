@@ -1,6 +1,9 @@
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Consensus;
+using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Sockets;
+using Coreutil.Etcd.Server.V2;
+using Coreutil.Etcd.Server.V3;
 using static Coreutil.Tests.Etcd.Server.Consensus.LoopMember;
 
 namespace Coreutil.Tests.Etcd.Server;
@@ -74,6 +77,36 @@ public sealed class LivenessTests
 
         Assert.Equal([false, false, false], answers);
         await Eventually.IsTrueAsync(liveness.IsAlive, "the member still counts as hung");
+    }
+
+    [Fact]
+    public void One_command_shows_its_progress_with_each_key()
+    {
+        var store = new KeyStore(StoreView.Empty);
+        store.Apply(new V3Command.Compact(0), DateTimeOffset.UnixEpoch);
+        Array.ForEach([.. Enumerable.Range(0, 100)], key => store.Apply(Set($"/d/{key}")));
+        long before = store.Steps.Count;
+
+        store.Apply(new StoreCommand(StoreAction.Delete, "/d", DateTimeOffset.UnixEpoch) { IsRecursive = true });
+
+        Assert.Equal(100, store.Steps.Count - before);
+    }
+
+    [Fact]
+    public async Task A_member_is_alive_while_its_present_command_makes_progress()
+    {
+        await using var member = await StartAsync(members: 3);
+        var liveness = new Liveness(member.Loop, () => Task.CompletedTask);
+        await member.ReceiveAsync(Heartbeat(Second, term: 5));
+        member.Peers.OnSend = Hang;
+        member.Loop.TryPost(new Input.Received(Heartbeat(Second, term: 5)));
+        await _entered.Task.Soon();
+        liveness.IsAlive();
+
+        member.Store.Steps.Step();
+
+        bool[] answers = await AskWhileHungAsync(liveness);
+        Assert.Equal([true, false, false], answers);
     }
 
     private void Hang()

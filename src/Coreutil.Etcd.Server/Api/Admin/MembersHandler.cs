@@ -79,7 +79,7 @@ internal sealed partial class MembersHandler(LocalMember member, AccessCheck acc
             return;
         }
 
-        var added = new Member(MemberIdentity.MemberId(urls, "", member.Loop.Time.GetUtcNow()), "", urls, []);
+        var added = new Member(member.NewMemberId(urls), "", urls, []);
         if (await ChangeAsync(context, MembershipChangeKind.AddLearner, added, added.IdText))
         {
             await Reply.JsonAsync(context, StatusCodes.Status201Created, added.WriteTo);

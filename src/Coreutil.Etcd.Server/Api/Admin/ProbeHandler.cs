@@ -60,7 +60,7 @@ internal sealed class ProbeHandler(LocalMember member, HealthCheck health, Corru
             return await health.OfAsync(id, cancel) with { Unheard = null };
         }
 
-        if (path == "/health" && form["serializable"] == "true")
+        if (path == "/health" && form["serializable"] == "true" && health.Divergence is null)
         {
             return new(IsHealthy: true) { Alarm = health.Alarm };
         }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
@@ -7,7 +6,6 @@ using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Etcd.Server.Sockets;
 using Coreutil.Etcd.Server.V2;
-using Coreutil.Etcd.Server.Wal;
 using Coreutil.Raft;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -24,6 +22,7 @@ internal sealed partial class PeerStreamHandler(
 {
     private static readonly TimeSpan _tellInterval = TimeSpan.FromMinutes(1);
     private readonly ConcurrentDictionary<string, DateTimeOffset> _told = new(StringComparer.Ordinal);
+    private readonly SnapshotReceiver _snapshots = new(member, snapshotDirectory, log, stopping);
 
     public async Task HandleAsync(HttpContext context, string path)
     {
@@ -39,6 +38,12 @@ internal sealed partial class PeerStreamHandler(
         if (path == PeerHeaders.HealthPath)
         {
             await Reply.ByMethodAsync(context, ("GET", () => SendHealthAsync(context)));
+            return;
+        }
+
+        if (health.Divergence is { } divergence)
+        {
+            await Reply.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, divergence);
             return;
         }
 
@@ -85,7 +90,7 @@ internal sealed partial class PeerStreamHandler(
                 ? (StatusCodes.Status400BadRequest, $"no member ID in {PeerHeaders.From}")
             : ClusterRecords.IsRemoved(member.Store.View, id)
                 ? (StatusCodes.Status410Gone, "the member has been permanently removed from the cluster")
-            : member.Transport.Find(new NodeId(id)) is null
+            : FindOrMeet(new NodeId(id), headers[PeerHeaders.PeerUrls].ToString()) is null
                 ? (StatusCodes.Status404NotFound, $"member {headers[PeerHeaders.From]} is not known here, or not yet")
                 : null;
         if (refusal is not { } refused)
@@ -110,7 +115,7 @@ internal sealed partial class PeerStreamHandler(
 
     private async Task SendStreamAsync(HttpContext context, PeerOutbox outbox)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(ClientEnd.InputEndedOf(context), stopping);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(ClientEnd.InputEndedOf(context), stopping, member.Loop.Diverged);
         context.Response.ContentType = "application/octet-stream";
         try
         {
@@ -128,79 +133,31 @@ internal sealed partial class PeerStreamHandler(
 
     private async Task TakeSnapshotAsync(HttpContext context, Peer peer)
     {
-        string staged = Path.Combine(snapshotDirectory, $"received-{Guid.NewGuid():N}{SnapshotFile.Extension}.tmp");
         try
         {
-            var message = await ReadMessageAsync(context.Request.Body, context.RequestAborted);
-            if (message.From != peer.Id || message.To.Value != member.Self.Id)
-            {
-                throw new MalformedMessageException($"a snapshot from {message.From} to {message.To}");
-            }
-
-            long bytes;
-            await using (var file = new FileStream(staged, FileMode.CreateNew, FileAccess.Write))
-            {
-                await context.Request.Body.CopyToAsync(file, context.RequestAborted);
-                file.Flush(flushToDisk: true);
-                bytes = file.Length;
-            }
-
-            // Verify the whole snapshot before it replaces any data of this member.
-            bool hasRoom = member.Loop.HasRoomForSnapshot(bytes);
-            var content = hasRoom ? member.Loop.ReadSnapshot(staged) : null;
-            var position = hasRoom ? content?.Position : SnapshotFile.PositionOf(staged);
-            if (position != message.Snapshot.Position)
-            {
-                throw new MalformedMessageException($"the snapshot at index {message.Snapshot.Index} is incomplete");
-            }
-
-            peer.Statistics.ReceivedBytes.Add(bytes);
-            LogReceived(log, message.Snapshot.Index, bytes, peer.Id);
-            await member.Loop.InstallSnapshotAsync(message, staged, content, context.RequestAborted);
-            context.Response.StatusCode = StatusCodes.Status204NoContent;
+            await _snapshots.HandleAsync(context, peer);
         }
         catch (MalformedMessageException malformed)
         {
             LogRefused(log, peer.Id.ToString(), context.Connection.RemoteIpAddress?.ToString() ?? "?", malformed.Message);
             await Reply.RefuseAsync(context, StatusCodes.Status400BadRequest, malformed.Message);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException && !context.RequestAborted.IsCancellationRequested)
-        {
-            LogNotTaken(log, peer.Id, failure.Message);
-            await Reply.RefuseAsync(context, StatusCodes.Status507InsufficientStorage, failure.Message);
-        }
-        finally
-        {
-            File.Delete(staged);
-        }
     }
 
-    private static async Task<Message.InstallSnapshot> ReadMessageAsync(Stream body, CancellationToken cancel)
+    /// <summary>
+    /// Returns the peer, or null for a stranger. A member without a leader believes the URLs that a stranger names, because its own log
+    /// may end before the present leader has joined.
+    /// </summary>
+    private Peer? FindOrMeet(NodeId id, string urlsText)
     {
-        const int Maximum = 1 << 20;
-        byte[] header = new byte[MessageCodec.LengthSize];
-        await ReadExactlyAsync(body, header, cancel);
-        int length = BinaryPrimitives.ReadInt32LittleEndian(header);
-        if (length is <= 0 or > Maximum)
+        string[] urls = urlsText.Split(',');
+        bool areUrls = urls.All(url => Uri.TryCreate(url, UriKind.Absolute, out var parsed) && parsed.Scheme is "http" or "https");
+        if (areUrls && !member.Loop.Status.HasLeader)
         {
-            throw new MalformedMessageException($"a frame of {length} bytes before a snapshot");
+            member.Transport.Meet(id, [.. urls]);
         }
 
-        byte[] frame = new byte[length];
-        await ReadExactlyAsync(body, frame, cancel);
-        return MessageCodec.Read(frame) as Message.InstallSnapshot ?? throw new MalformedMessageException("the frame before the snapshot contains another message");
-    }
-
-    private static async Task ReadExactlyAsync(Stream body, byte[] buffer, CancellationToken cancel)
-    {
-        try
-        {
-            await body.ReadExactlyAsync(buffer, cancel);
-        }
-        catch (EndOfStreamException short_)
-        {
-            throw new MalformedMessageException($"the message before a snapshot is cut: {short_.Message}");
-        }
+        return member.Transport.Find(id);
     }
 
     /// <summary>Logs at most one line a minute for each sender and kind of refusal, because refused peers try again for ever.</summary>
@@ -225,10 +182,4 @@ internal sealed partial class PeerStreamHandler(
 
     [LoggerMessage(EventId = 97, Level = LogLevel.Error, Message = "rafthttp: refused a peer at {Address}: it is an upstream etcd (version {Version}, cluster {Cluster}), and a cluster cannot mix upstream etcd with coreutil's etcd")]
     private static partial void LogOriginal(ILogger logger, string address, string version, string cluster);
-
-    [LoggerMessage(EventId = 98, Level = LogLevel.Information, Message = "rafthttp: received the snapshot at index {Index}, {Bytes} bytes, from {From}")]
-    private static partial void LogReceived(ILogger logger, ulong index, long bytes, NodeId from);
-
-    [LoggerMessage(EventId = 99, Level = LogLevel.Error, Message = "rafthttp: cannot save the snapshot from {From}: {Cause}")]
-    private static partial void LogNotTaken(ILogger logger, NodeId from, string cause);
 }

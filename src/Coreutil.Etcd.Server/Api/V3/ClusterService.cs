@@ -42,7 +42,7 @@ internal sealed class ClusterService(V3Member member)
 
         // The mark of a failed request stays, so an ordinary member with the same URLs must get another ID.
         bool isKept = request.IsLearner && member.Config.KeepsLearners;
-        ulong id = MemberIdentity.MemberId(urls, isKept ? "kept" : "", member.Loop.Time.GetUtcNow());
+        ulong id = Local.NewMemberId(urls, isKept ? "kept" : "");
         var added = new Member(id, "", urls, []) { IsLearner = true };
         if (isKept && await _kept.TryMarkAsync(added, call.Cancel) is { } obstacle)
         {

@@ -174,7 +174,7 @@ public sealed class RemovalTests : IAsyncDisposable
         await _nodes.StopAsync(dead);
 
         Assert.Contains("survives no further loss", (await RunAsync(first, "invite")).Error, StringComparison.Ordinal);
-        Assert.Contains("etcd would stop without", (await RunAsync(first, $"remove {IdOf(second)}")).Error, StringComparison.Ordinal);
+        Assert.Contains("etcd needs", (await RunAsync(first, $"remove {IdOf(second)}")).Error, StringComparison.Ordinal);
         Assert.Contains("no machine has", (await RunAsync(first, $"remove {IdOf(dead)[..7]}")).Error, StringComparison.Ordinal);
         Assert.Contains("cannot remove itself", (await RunAsync(first, $"remove {IdOf(first)}")).Error, StringComparison.Ordinal);
         var removal = await RunAsync(first, $"remove {IdOf(dead)}");

@@ -8,6 +8,7 @@ using Coreutil.Etcd.Client.Failover;
 using Coreutil.Etcd.Server;
 using Coreutil.Etcd.Server.Settings;
 using Coreutil.Tests.Shared;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Coreutil.Tests.Etcd.Client.Failover;
@@ -67,6 +68,26 @@ public sealed class PeerFallbackTests : IAsyncLifetime
 
         _members[0] = await StartAsync(0);
         await Eventually.IsTrueAsync(() => _http.Choice.Current.Number == 0, "the client does not return");
+    }
+
+    [Fact]
+    public async Task A_client_whose_own_member_answers_without_data_uses_the_peers_that_it_has_known()
+    {
+        await using var empty = await LoopbackServer.StartAsync(context =>
+        {
+            context.Response.StatusCode = context.Request.Path == "/health" ? 503 : 200;
+            return context.Response.WriteAsync("""{"id":"9","members":[]}""");
+        });
+        using var joining = _http.WithEndpoints([empty.Url]);
+        using var stop = new CancellationTokenSource();
+        var found = new TaskCompletionSource<ImmutableArray<Uri>>();
+        var fallback = new PeerFallback(joining, spares => found.TrySetResult(spares)) { ListKnownPeers = () => _peerUrls[1..] };
+
+        var following = fallback.RunAsync(TimeSpan.FromMilliseconds(200), () => null, TimeProvider.System, stop.Token);
+
+        Assert.Equal([_peerUrls[1]], await found.Task.WaitAsync(TimeSpan.FromMinutes(1), Cancel));
+        await stop.CancelAsync();
+        await following.EndAsync();
     }
 
     [Fact]

@@ -581,7 +581,7 @@ public sealed class ConsensusLoopTests
         }
 
         Assert.InRange(member.Disk.List().Count, 1, 10);
-        Assert.Equal(2, Directory.GetFiles(member.SnapshotDirectory).Length);
+        Assert.Equal(2, Directory.GetFiles(member.SnapshotDirectory, "*.snap*").Length);
         if (isNewestDamaged)
         {
             File.WriteAllBytes(SnapshotFile.Files(member.SnapshotDirectory).First(), [1, 2, 3]);

@@ -328,6 +328,28 @@ public sealed class ClientPortTests
         Assert.Equal(503, (await Answer.OfAsync(joining.Peers!, "GET", "/members", new HeaderDictionary(), [])).Status);
     }
 
+    [Theory]
+    [InlineData("GET", "/v2/keys/k")]
+    [InlineData("POST", "/v3/kv/range")]
+    public async Task A_joining_member_answers_no_client_from_its_empty_store(string method, string target)
+    {
+        await using var port = await ClientPort.OpenAsync();
+        var joining = port.NewPorts(local: port.With(port.Local.Self with { Id = 9 }));
+
+        var answering = Answer.OfAsync(joining.Clients, method, target, new HeaderDictionary(), []);
+        Assert.False(answering.IsCompleted);
+        port.Member.Time.Advance(LoopMember.Times.Request);
+        await Eventually.IsTrueAsync(IsAnsweredAfterTick, "the request waits for ever");
+
+        Assert.Matches("^503 .*still receiving", $"{(await answering).Status} {(await answering).Body}");
+
+        bool IsAnsweredAfterTick()
+        {
+            port.Member.Time.Advance(LoopMember.Times.Tick);
+            return answering.IsCompleted;
+        }
+    }
+
     [Fact]
     public async Task The_list_of_voters_lacks_a_member_that_has_not_caught_up()
     {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Coreutil.Etcd.Api;
+using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Keyspace;
 using Coreutil.Etcd.Server.Membership;
 using Coreutil.Etcd.Server.Peers;
@@ -40,6 +41,44 @@ public sealed class PeerPortTests : IAsyncLifetime
 
         Assert.Equal(status, answer.Status);
         Assert.Equal(from == "2" && status == 404, answer.Body.StartsWith("404 page", StringComparison.Ordinal));
+    }
+
+    // Its log may end before the present leader has joined.
+    [Theory]
+    [InlineData(false, "http://127.0.0.1:1", true)]
+    [InlineData(true, "http://127.0.0.1:1", false)]
+    [InlineData(false, "file:///etc/passwd", false)]
+    public async Task Only_a_member_without_a_leader_meets_a_stranger(bool hasLeader, string urls, bool isMet)
+    {
+        await _member.Member.ReceiveAsync(hasLeader ? [LoopMember.Heartbeat(LoopMember.Second, term: 1)] : []);
+        var headers = Headers(from: "9");
+        headers[PeerHeaders.PeerUrls] = urls;
+
+        var answer = await _member.SendToPeerPortAsync("GET", PeerHeaders.CaughtUpPath, headers, []);
+
+        Assert.Equal((isMet ? 200 : 404, isMet), (answer.Status, _member.Local.Transport.Find(new(9)) is not null));
+    }
+
+    [Fact]
+    public async Task A_member_that_has_diverged_answers_only_with_its_health()
+    {
+        await _member.Member.ReceiveAsync(LoopMember.Append(LoopMember.Second, 1, previous: default, commit: 1, LoopMember.Set("/k")));
+        Assert.Equal(200, (await _member.SendAsync("GET", "/v2/keys/k")).Status);
+
+        var contradiction = LoopMember.Append(LoopMember.Second, 2, previous: default, commit: 1, LoopMember.Set("/other"));
+        _member.Local.Loop.TryPost(new Input.Received(contradiction));
+        await Eventually.IsTrueAsync(() => _member.Local.Loop.Diverged.IsCancellationRequested, "the member goes on");
+
+        Answer[] refusals =
+        [
+            await _member.SendAsync("GET", "/v2/keys/k"),
+            await _member.SendAsync("POST", "/v3/kv/range", "{}"),
+            await _member.SendAsync("GET", "/health?serializable=true"),
+            await _member.SendToPeerPortAsync("GET", PeerHeaders.StreamPath + "append", Headers(), []),
+        ];
+        Assert.All(refusals, answer => Assert.Matches("^503 .*--force-new-cluster.*member remove 1", $"{answer.Status} {answer.Body}"));
+        var health = await _member.SendToPeerPortAsync("GET", PeerHeaders.HealthPath, Headers(), []);
+        Assert.Contains("\"codes\": \"diverged\"", health.Body, StringComparison.Ordinal);
     }
 
     // The members need this port, so it is often open to other clients as well. Changes of the cluster need root here too.

@@ -29,6 +29,16 @@ public sealed class PeerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_unwrapped_error_of_the_socket_does_not_end_the_attempts()
+    {
+        _streams.Answer(Appends, () => throw new SocketException((int)SocketError.NotConnected));
+
+        Start("http://a");
+
+        Assert.Equal(("a", "a"), ((await _streams.AskedAsync(Appends)).Host, (await _streams.AskedAsync(Appends)).Host));
+    }
+
+    [Fact]
     public async Task The_pause_between_attempts_grows_to_a_second_and_a_lasting_stream_resets_it()
     {
         for (int failure = 0; failure < 6; failure++)

@@ -35,9 +35,6 @@ internal sealed class ScriptedStreams : HttpMessageHandler
 
     public int Removals => Volatile.Read(ref _removals);
 
-    /// <summary>The number of further inputs that the member refuses because it is busy.</summary>
-    public int Refusals { get; set; }
-
     /// <summary>The number of inputs that the test has not read yet.</summary>
     public int ToldCount => _told.Reader.Count;
 
@@ -84,5 +81,5 @@ internal sealed class ScriptedStreams : HttpMessageHandler
 
     private Channel<(string Host, TimeSpan At)> Asked(string path) => _asked.GetOrAdd(path, _ => Channel.CreateUnbounded<(string, TimeSpan)>());
 
-    private bool Take(Input input) => Refusals-- <= 0 && _told.Writer.TryWrite(input);
+    private bool Take(Input input) => _told.Writer.TryWrite(input);
 }

@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Coreutil.Etcd.Server.Consensus;
 using Coreutil.Etcd.Server.Peers;
 using Coreutil.Raft;
@@ -7,71 +5,41 @@ using static Coreutil.Tests.Etcd.Server.Peers.ScriptedStreams;
 
 namespace Coreutil.Tests.Etcd.Server.Peers;
 
-/// <summary>A member that is receiving a snapshot gets no other messages. The end of every transfer must therefore be reported to the consensus loop.</summary>
-public sealed class SnapshotSenderTests : IAsyncLifetime
+/// <summary>A member that is receiving a snapshot gets no other messages, so a result must follow each request.</summary>
+public sealed class SnapshotSenderTests
 {
-    private const string Path = "snapshot";
     private static readonly Message.InstallSnapshot _message = new(Self, Other, 1, new(new(1, 9), MemberSet.Of([Self, Other])));
-    private readonly string _file = System.IO.Path.GetTempFileName();
-    private readonly ScriptedStreams _streams = new(new EagerTime());
-    private readonly Peer _peer;
-    private readonly SnapshotSender _sender;
+    private readonly List<Input.SnapshotSent> _results = [];
 
-    public SnapshotSenderTests()
+    [Fact]
+    public async Task A_request_during_a_transfer_shares_its_result()
     {
-        _peer = new Peer(_streams.Context, Other, ["http://a"]);
-        _sender = new SnapshotSender(_streams.Context, position => position == _message.Snapshot.Position ? _file : "/nowhere");
-    }
+        var end = new TaskCompletionSource<bool>();
+        var sender = new SnapshotSender(_ => end.Task, ReportAsync);
 
-    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
+        sender.Start(_message);
+        sender.Start(_message);
+        end.SetResult(true);
+        await sender.WaitAsync().Soon();
 
-    public async ValueTask DisposeAsync()
-    {
-        await _sender.DisposeAsync();
-        await _peer.DisposeAsync();
-        _streams.Dispose();
-        File.Delete(_file);
+        Assert.Equal([new(Other, IsDelivered: true)], _results);
     }
 
     [Fact]
-    public async Task Each_end_of_a_transfer_is_reported_and_the_next_one_can_begin()
+    public void A_request_right_after_a_result_gets_its_own_transfer()
     {
-        _streams.Answer(Path, HttpStatusCode.NoContent).Answer(Path, HttpStatusCode.InsufficientStorage).Fail(Path, SocketError.ConnectionReset).Answer(Path, HttpStatusCode.NoContent);
+        var reportReturns = new TaskCompletionSource();
+        var sender = new SnapshotSender(_ => Task.FromResult(false), result => Task.WhenAll(ReportAsync(result), reportReturns.Task));
 
-        Assert.True(await SendAsync(_message));
-        Assert.False(await SendAsync(_message));
-        Assert.False(await SendAsync(_message));
-        Assert.False(await SendAsync(_message with { Snapshot = new(new(1, 8), MemberSet.Empty) })); // the snapshot was deleted in the meantime
-        Assert.True(await SendAsync(_message));
+        sender.Start(_message);
+        sender.Start(_message);
+
+        Assert.Equal(2, _results.Count);
     }
 
-    [Fact]
-    public async Task The_end_is_reported_until_the_consensus_loop_accepts_it()
+    private Task ReportAsync(Input.SnapshotSent result)
     {
-        _streams.Answer(Path, HttpStatusCode.NoContent);
-        _streams.Refusals = 3;
-
-        Assert.True(await SendAsync(_message));
-    }
-
-    [Fact]
-    public async Task One_snapshot_is_sent_at_a_time()
-    {
-        var end = new TaskCompletionSource<HttpResponseMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _streams.Answer(Path, () => end.Task).Answer(Path, HttpStatusCode.BadRequest);
-        var first = _sender.Start(_peer, _message);
-        await _streams.AskedAsync(Path);
-
-        var second = _sender.Start(_peer, _message);
-        end.SetResult(new HttpResponseMessage(HttpStatusCode.NoContent));
-        await Task.WhenAll(first, second).Soon();
-
-        Assert.Equal(1, _streams.ToldCount);
-    }
-
-    private async Task<bool> SendAsync(Message.InstallSnapshot message)
-    {
-        await _sender.Start(_peer, message).Soon();
-        return Assert.IsType<Input.SnapshotSent>(await _streams.ToldAsync()).IsDelivered;
+        _results.Add(result);
+        return Task.CompletedTask;
     }
 }
