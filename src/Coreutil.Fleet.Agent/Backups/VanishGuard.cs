@@ -88,6 +88,35 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
                 await NoteAsync(copy, PhaseAfterEnd(unit), cancel);
             }
         }
+
+        // The files that this unit has left in the directory of a stopped one must stay again.
+        foreach (var (copy, phase) in _noted)
+        {
+            if (phase == Phase.Stopped && ReadNote(copy) is (_, HadFiles: false) && !IsShared(copy))
+            {
+                await NoteAsync(copy, phase, cancel);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Lets a unit empty the directories of stopped ones, as a run does that drains a queue. Call it before the unit is loaded or started,
+    /// because it may be gone again when their owner starts. Files that have vanished already are still missed.
+    /// </summary>
+    /// <param name="places">All that the unit names.</param>
+    public async Task ShareAsync(string unit, DataPlace[] places, CancellationToken cancel)
+    {
+        var around = places.SelectMany(place => place.Parents.Prepend(place)).Select(place => place.Key);
+        var watched = _copies.SelectMany(copies => copies).Select(copy => copy.Data);
+        var inside = watched.Where(data => places.Any(DataPlace.Parse(data).Overlaps));
+        foreach (string data in around.Union(inside).Except(_copies[unit].Select(copy => copy.Data)))
+        {
+            if (SmallFile.TryReadText(PathOf(data))?.Split(' ') is [var stamp, var identity, Filled]
+                && await _looks.LookAsync(data, cancel) is { HasFiles: true })
+            {
+                WriteNote(data, $"{stamp} {identity} {Running}");
+            }
+        }
     }
 
     /// <summary>A restore may rightly bring an empty directory.</summary>
@@ -122,7 +151,7 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
         else if (phase == Phase.Up || sight.HasFiles)
         {
             bool mustKeepFiles = phase == Phase.Stopped && !IsShared(copy);
-            WriteNote(copy, $"{copy.Stamp} {sight.Identity} {(mustKeepFiles ? Filled : Running)}");
+            WriteNote(copy.Data, $"{copy.Stamp} {sight.Identity} {(mustKeepFiles ? Filled : Running)}");
             Arm(copy, sight);
         }
         else
@@ -132,12 +161,12 @@ public sealed class VanishGuard(IDataWorker worker, string directory)
     }
 
     /// <summary>Each run of a timer's service would otherwise wait twice for the disk.</summary>
-    private void WriteNote(RecordedCopy copy, string note)
+    private void WriteNote(string data, string note)
     {
-        if (SmallFile.TryReadText(PathOf(copy.Data)) != note)
+        if (SmallFile.TryReadText(PathOf(data)) != note)
         {
             Directory.CreateDirectory(directory);
-            AtomicFile.WriteAllText(PathOf(copy.Data), note);
+            AtomicFile.WriteAllText(PathOf(data), note);
         }
     }
 

@@ -30,7 +30,7 @@ public sealed partial class SharedStoreTests(ITestOutputHelper output)
         // Without its units the first cluster expires nothing itself.
         Assert.Equal(0, (await first.FleetctlAsync("destroy --app shop", TimeSpan.FromMinutes(3))).Exit);
 
-        // The stories abort tasks and cut the power, which leaves locks with the process IDs of other namespaces.
+        // The stories abort tasks and cut the power, which leaves locks that the other cluster must not remove.
         await Published.ShellAsync($"{restic} unlock --remove-all");
         foreach (var (id, (_, time)) in before)
         {

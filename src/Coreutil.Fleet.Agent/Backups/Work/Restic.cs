@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Fleet.Jobs.Backups;
@@ -15,8 +16,6 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     private const long CacheRoom = 100 << 20;
     private const long LeastProgress = 64 << 10;
     private const int SomeFilesUnread = 3;
-    private const int MostLockAttempts = 12;
-    private static readonly TimeSpan _lockPause = TimeSpan.FromSeconds(5);
 
     public static bool IsInstalled => ProgramPath.TryFind(Name) is not null;
 
@@ -43,6 +42,9 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
 
     /// <summary>Those of the last command.</summary>
     internal ResticErrors Errors { get; private set; } = new();
+
+    internal ResticLocks Locks =>
+        field ??= new(new(Path.Combine(cache, "runs"), time), () => NewTool(errors: new(), written: null), time, cancel);
 
     internal bool IsFull => Errors.IsFull || (access.Directory is { } local && Room.FindLack(local, bytes: 0) is not null);
 
@@ -85,12 +87,15 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     {
         planned = planned with { Cluster = Owner.Cluster, Ancestor = Owner.Lineage.ElementAtOrDefault(1) };
         string comparison = !rereads && Snapshots is [var parent, ..] ? $"--parent={parent.Id}" : "--force";
-        string[] flags = ["--json", "--quiet", CacheFlag, comparison, $"--tag={SnapshotList.TagsOf(planned)}"];
+        string[] labels = [$"--host={Dns.GetHostName()}", $"--tag={SnapshotList.TagsOf(planned)}"];
+        string[] arguments = ["backup", "--json", "--quiet", CacheFlag, comparison, .. labels, "--", .. paths];
         string? id = null;
         try
         {
-            await UnlockingAsync(() => (NewTool(access.Directory) with { Directory = directory }).RunAsync(
-                ["backup", .. flags, "--", .. paths], line => id ??= ResticErrors.Field(line, "snapshot_id"), cancel));
+            await Locks.RunAsync(
+                () => (NewTool(access.Directory) with { Directory = directory }, Errors),
+                arguments,
+                line => id ??= ResticErrors.Field(line, "snapshot_id"));
         }
         catch (ToolException failure) when (id is not null)
         {
@@ -205,7 +210,7 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
     {
         try
         {
-            await UnlockingAsync(() => NewTool().RunAsync([.. arguments, "--quiet", CacheFlag], cancel));
+            await Locks.RunAsync(() => (NewTool(), Errors), [.. arguments, "--quiet", CacheFlag], onLine: _ => { });
             return null;
         }
         catch (IOException failure)
@@ -214,40 +219,13 @@ public sealed class Restic(ResticAccess access, string cache, TimeProvider time,
         }
     }
 
-    /// <summary>
-    /// A killed restic leaves its lock. "unlock" removes only locks whose process is gone, or that are half an hour old. Any other lock is
-    /// awaited, because two clusters with one repository also have the same calendar.
-    /// </summary>
-    private async Task UnlockingAsync(Func<Task> run)
-    {
-        for (int attempt = 0; ; attempt++)
-        {
-            try
-            {
-                await run();
-                return;
-            }
-            catch (ToolException) when (Errors.IsLocked && attempt < MostLockAttempts)
-            {
-                await Task.Delay(attempt == 0 ? TimeSpan.Zero : _lockPause, time, cancel);
-                await UnlockAsync();
-            }
-            catch (IOException) when (Errors is { RetriesInVain: true } errors)
-            {
-                await UnlockAsync();
-                Errors = errors;
-                throw;
-            }
-        }
-
-        Task UnlockAsync() => NewTool().RunAsync(["unlock", CacheFlag], cancel);
-    }
-
+    /// <summary>Makes the tool for the next command, which <see cref="Errors"/> then belongs to.</summary>
     /// <param name="written">A directory whose disk must not fill up.</param>
-    private Tool NewTool(string? written = null)
+    private Tool NewTool(string? written = null) => NewTool(Errors = new(), written);
+
+    private Tool NewTool(ResticErrors errors, string? written)
     {
         var last = (Bytes: 0L, Stamp: time.GetTimestamp());
-        var errors = Errors = new();
 
         // A first backup over a slow line can take weeks. The guard ends a restic that makes no progress.
         return new(Program, Deadline: TimeSpan.FromDays(45), time)

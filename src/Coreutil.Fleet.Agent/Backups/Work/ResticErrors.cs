@@ -24,6 +24,9 @@ internal sealed partial class ResticErrors
 
     public bool IsLocked { get; private set; }
 
+    /// <summary>The host name in the lock that is in the way.</summary>
+    public string? LockHost { get; private set; }
+
     public bool IsFull { get; private set; }
 
     public bool HasVanishedFiles { get; private set; }
@@ -78,6 +81,7 @@ internal sealed partial class ResticErrors
         RefusesDeletion |= isRefusal;
         RetriesInVain |= (missing.Success || isRefusal) && line.Contains("retrying after", StringComparison.Ordinal);
         IsLocked |= line.Contains("already locked", StringComparison.Ordinal);
+        LockHost ??= Holder().Match(line) is { Success: true } holder ? holder.Groups["host"].Value : null;
         IsFull |= Full().IsMatch(line);
         MentionsDamage |= OtherDamage().IsMatch(line);
         return line.Length > 0 && !Summary().IsMatch(line);
@@ -116,6 +120,9 @@ internal sealed partial class ResticErrors
 
     [GeneratedRegex(@"^Remove\(<(?!lock).*(Forbidden|[Dd]enied|not permitted)")]
     private static partial Regex RefusedDeletion();
+
+    [GeneratedRegex(@"already locked (exclusively )?by PID \d+ on (?<host>[A-Za-z0-9-]+) by ")]
+    private static partial Regex Holder();
 
     [GeneratedRegex("no space left|quota|Insufficient Storage|cap exceeded|minimum free", RegexOptions.IgnoreCase)]
     private static partial Regex Full();

@@ -17,6 +17,12 @@ internal sealed record Tool(string Program, TimeSpan Deadline, TimeProvider Time
 
     public IEnumerable<KeyValuePair<string, string>> Variables { get; init; } = [];
 
+    /// <summary>A command that starts the program, and gets it and its arguments as further words.</summary>
+    public string[] Wrapper { get; init; } = [];
+
+    /// <summary>Gets the ID of the process.</summary>
+    public Action<int>? OnStart { get; init; }
+
     /// <summary>Gets the ID of the running process again and again, and returns why it must end, or null.</summary>
     public Func<int, string?> Guard { get; init; } = _ => null;
 
@@ -37,7 +43,8 @@ internal sealed record Tool(string Program, TimeSpan Deadline, TimeProvider Time
     public async Task StreamAsync(IEnumerable<string> arguments, Func<StreamReader, CancellationToken, Task> read, CancellationToken cancel)
     {
         string? said = null;
-        var launcher = new Launcher(Program, Deadline)
+        string[] command = Wrapper is [] ? [Program, .. arguments] : [.. Wrapper, ProgramPath.TryFind(Program) ?? Program, .. arguments];
+        var launcher = new Launcher(command[0], Deadline)
         {
             Directory = Directory ?? "/",
             Variables = Variables.Append(new("LC_ALL", "C")),
@@ -46,7 +53,7 @@ internal sealed record Tool(string Program, TimeSpan Deadline, TimeProvider Time
             Guard = GuardAsync,
             Remedy = "install it",
         };
-        var end = await launcher.WithInput(Input).RunAsync(arguments, cancel);
+        var end = await launcher.WithInput(Input).RunAsync(command[1..], cancel);
         if (end.ExitCode != 0)
         {
             string message = said is null ? $"{Program} has ended with {end.ExitCode}" : $"{Program} says \"{Explain(said)}\"";
@@ -55,6 +62,7 @@ internal sealed record Tool(string Program, TimeSpan Deadline, TimeProvider Time
 
         async Task GuardAsync(int pid, CancellationToken stop)
         {
+            OnStart?.Invoke(pid);
             for (; ; await Task.Delay(_guardPause, Time, stop))
             {
                 if (Guard(pid) is { } reason)

@@ -29,8 +29,8 @@ internal sealed class RealStore(string version) : IDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    public Restic NewRestic() =>
-        new(new("vault", Secret, "db.service"), $"{Root}/cache", TimeProvider.System, Cancel) { Program = Program };
+    public Restic NewRestic(TimeProvider? time = null) =>
+        new(new("vault", Secret, "db.service"), $"{Root}/cache", time ?? TimeProvider.System, Cancel) { Program = Program };
 
     public Task<string> ShellAsync(string script) =>
         new FileTools(TimeProvider.System, Cancel).RunAsync("bash", "-ec", $"cd {Root}; mkdir -p m1/db m2/db\n{script}");

@@ -1,3 +1,4 @@
+using System.Net;
 using Coreutil.Fleet.Backups.Work;
 using static Coreutil.Tests.Fleet.Backups.ScriptedRestic;
 
@@ -48,6 +49,43 @@ public sealed class ResticTests : IDisposable
         File.WriteAllText($"{_store.Root}/end", "");
 
         Assert.Empty(await opening.Soon());
+    }
+
+    // restic then removes only the locks that are half an hour old.
+    [Fact]
+    public async Task A_foreign_lock_is_left_to_an_unlock_under_a_name_that_nobody_has()
+    {
+        Assert.SkipUnless(await ResticAliases.AreAvailableAsync([], TestContext.Current.CancellationToken), "no namespaces can be made");
+        string holder = ResticAliases.Invent();
+        _store.On("unlock", $"hostname >{_store.Root}/name");
+        _store.On("check", $"[ -e {_store.Root}/name ] || {{ echo already locked by PID 7 on {holder} by root >&2; exit 1; }}");
+
+        Assert.Null(await _store.Restic.TryAsync("check"));
+
+        Assert.DoesNotContain(File.ReadAllText($"{_store.Root}/name").Trim(), (string[])[holder, Dns.GetHostName()]);
+        Assert.DoesNotMatch("remove-all", _store.Calls);
+    }
+
+    // The first lock is in the way. The second one is fresh.
+    [Theory]
+    [InlineData(31, "elsewhere", true)]
+    [InlineData(29, "elsewhere", false)]
+    [InlineData(31, null, false)]
+    public async Task Without_namespaces_an_old_lock_goes_unless_a_namesake_has_one(int minutes, string? secondHost, bool isRemoved)
+    {
+        var now = _store.Time.GetUtcNow();
+        _store.Restic.Locks.HasAliases = false;
+        _store.On("list", "echo first; echo second");
+        _store.On("cat", $$"""
+            [ $3 = second ] || exec echo '{"time":"{{now.AddMinutes(-minutes):O}}","hostname":"elsewhere"}'
+            echo '{"time":"{{now:O}}","hostname":"{{secondHost ?? Dns.GetHostName()}}"}'
+            """);
+        _store.On("unlock", "");
+        _store.On("check", $"cd {_store.Root}; [ -e tried ] || {{ : >tried; echo already locked >&2; exit 1; }}");
+
+        Assert.Null(await _store.Restic.TryAsync("check"));
+
+        Assert.Equal(isRemoved, _store.Calls.Contains("unlock", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -214,16 +214,6 @@ public sealed class SavingTests : IDisposable
     }
 
     [Fact]
-    public async Task The_lock_of_a_killed_restic_is_removed()
-    {
-        _store.On("unlock", $": >{_store.Root}/free");
-        _store.On("backup", $"[ -f {_store.Root}/free ] || {{ echo already locked >&2; exit 1; }}; {Saves}");
-
-        Assert.Equal("0123abcd", (await SaveAsync(_live)).Snapshot!.Id);
-        Assert.DoesNotMatch("remove-all", _store.Calls);
-    }
-
-    [Fact]
     public async Task A_write_after_the_stop_takes_the_final_snapshot_back()
     {
         Continue(Snapshot(1));

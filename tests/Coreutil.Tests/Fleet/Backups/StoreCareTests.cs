@@ -54,8 +54,10 @@ public sealed class StoreCareTests
     }
 
     [Theory]
-    [MemberData(nameof(Versions))]
-    public async Task An_append_only_store_is_recognised_and_keeps_no_lock(string version)
+    [InlineData("0.14", true)]
+    [InlineData("0.14", false)]
+    [InlineData("0.18", true)]
+    public async Task An_append_only_store_is_recognised_and_keeps_no_lock(string version, bool mayUseAliases)
     {
         using var store = await SaveAsync(version, "");
         string[] serve = ["serve", "restic", "--append-only", "--addr=127.0.0.1:0", $"{store.Root}/store"];
@@ -71,6 +73,7 @@ public sealed class StoreCareTests
 
             store.Address = $"rest:http://{line.Split('/')[^2]}";
             var restic = store.NewRestic();
+            restic.Locks.HasAliases = mayUseAliases ? null : false;
             var snapshot = Assert.Single(await restic.OpenAsync(mayCreate: false));
 
             Assert.Equal("the store is append-only", await restic.ForgetAsync([snapshot.Id], "--prune"));

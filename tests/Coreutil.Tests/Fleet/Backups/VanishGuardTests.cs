@@ -43,6 +43,15 @@ public sealed class VanishGuardTests : IDisposable
     [InlineData("down, share, rm db/file", false)]
     [InlineData("share, down, rm db/file, unshare", false)]
     [InlineData("share, down, mv db away", true)]
+    [InlineData("down, run db, rm db/file, end", false)]
+    [InlineData("down, run db/inner, rm db/file, end", false)]
+    [InlineData("down, run ., rm db/file, end", false)]
+    [InlineData("unload, run db, rm db/file, end", false)]
+    [InlineData("down, run other, rm db/file, end", true)]
+    [InlineData("down, rm db/file, run db, end", true)]
+    [InlineData("down, run db, end, rm db/file", true)]
+    [InlineData("down, run db, mv db away, end", true)]
+    [InlineData("down, reload, rm db/file", true)]
     public async Task Files_have_vanished_unless_the_running_unit_has_removed_them(string steps, bool hasVanished)
     {
         await FollowAsync(steps);
@@ -127,6 +136,8 @@ public sealed class VanishGuardTests : IDisposable
 
     private RecordedCopy CopyWith(long stamp) => new("db.service", $"path:{_root}/db", stamp);
 
+    private DataPlace PlaceOf(string path) => DataPlace.OfPath(Path.GetFullPath(path, _root));
+
     /// <summary>Starts a unit that writes a file, and then takes these steps.</summary>
     private async Task<VanishGuard> FollowAsync(string steps)
     {
@@ -140,6 +151,9 @@ public sealed class VanishGuardTests : IDisposable
                 "up" or "down" or "crash" => guard.ObserveAsync("db.service", step == "up", Cancel),
                 "unload" or "shutdown" => guard.ObserveUnloadAsync("db.service", Cancel),
                 "guard" => Task.FromResult(StartGuard.FindVanished(Folder)),
+                ['r', 'u', 'n', ' ', .. var path] => guard.ShareAsync("run.service", [PlaceOf(path)], Cancel),
+                "end" => guard.ObserveUnloadAsync("run.service", Cancel),
+                "reload" => guard.ShareAsync("db.service", [PlaceOf("db")], Cancel),
                 "share" or "unshare" => Task.CompletedTask,
                 _ => new FileTools(TimeProvider.System, Cancel).RunAsync("sh", "-ec", $"cd {_root}; {step}"),
             });
