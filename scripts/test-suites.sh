@@ -54,7 +54,7 @@ run_repetitions() {
 # run_matching_tests quick|system PATTERN: "quick" leaves out the preparation of the system tests if no match needs it.
 run_matching_tests() {
   [ $# = 2 ] || fail "give one pattern; join several with |"
-  local unit functional quick needs_release=false
+  local unit functional quick upgrades needs_release=false
   begin_phases
   build
   unit=$(matching_tests "$unit_tests" "$2")
@@ -67,7 +67,8 @@ run_matching_tests() {
     run_named_tests "$unit_tests" "$unit"
     on_managed_build run_named_tests "$functional_tests" "$functional"
   else
-    [[ ! $functional =~ \.(Upgrades|RemoteSetupTests)\. ]] || needs_release=true
+    upgrades=$(matching_tests "$functional_tests" "$2" -trait Needs=EarlierRelease)
+    [ -z "$upgrades" ] || needs_release=true
     [[ $functional != *.Laptop.* ]] || publish_client "${host_runtime:?}"
     prepare_system_tests "$needs_release"
     run_named_tests "$unit_tests" "$unit"

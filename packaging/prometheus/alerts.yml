@@ -122,6 +122,13 @@ groups:
           summary: "The disk of etcd on {{ or $labels.instance $labels.address }} is full. Make room, and the member continues."
 
       # A machine that is cut off takes all members for unhealthy, so every machine must agree.
+      - alert: EtcdMemberDiverged
+        expr: max by (job, address) (fleet_etcd_member_alarm{alarm="diverged"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The member of etcd on {{ $labels.address }} has writes that the leader lacks. See 'fleetctl status'."
+
       # Without a quorum all members are unhealthy, which FleetRegistryUnreachable reports once.
       - alert: EtcdMemberUnhealthy
         expr: |
@@ -308,6 +315,13 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.subject }} needs attention. See 'fleetctl alerts'."
+
+      - alert: FleetUnitHasOnlyCopy
+        expr: max by (job, subject) (fleet_alert{name="FleetUnitHasOnlyCopy"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "Only one machine has the image or a download of {{ $labels.subject }}. See 'fleetctl alerts'."
 
       - alert: FleetTimerOverdue
         expr: max by (job, subject) (fleet_alert{name="FleetTimerOverdue"})

@@ -190,7 +190,7 @@ internal sealed class FleetMember
         {
             ManagerLimit = ground.Manager.CredentialsLimit,
         };
-        var cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time)
+        var cache = Cache = new FetchCache(Path.GetFullPath(config.FetchDirectory), config.FetchLimit, _time)
         {
             Space = ground.Space,
             CopyUpload = ground.Uploads is null ? null : ground.Uploads.DownloadAsync,
@@ -213,6 +213,7 @@ internal sealed class FleetMember
                 MachineId = LocalId,
                 Volumes = new(Path.Combine(config.StateDirectory, "image-volumes")),
                 Damage = new(Path.Combine(config.StateDirectory, "image-loads"), boot),
+                ListCopies = cancel => RegistryTree.ReadCopiesAsync(ground.Keys, paths, cancel),
             };
             _engineCare = new(Images, LocalId, _time, _log) { ListLeftBehind = Workloads.ListLeftBehindAsync };
         }
@@ -307,6 +308,8 @@ internal sealed class FleetMember
 
     /// <summary>Null in a simulation.</summary>
     public MachineImages? Images { get; }
+
+    public FetchCache Cache { get; }
 
     public EngineSettings Engine { get; }
 

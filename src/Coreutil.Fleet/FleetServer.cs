@@ -9,6 +9,7 @@ using Coreutil.Fleet.Agent.Inspection;
 using Coreutil.Fleet.Alerts;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
+using Coreutil.Fleet.Copies;
 using Coreutil.Fleet.Engine;
 using Coreutil.Fleet.Fetching.Uploads;
 using Coreutil.Fleet.Hosts;
@@ -248,6 +249,13 @@ public sealed class FleetServer : IAsyncDisposable
     private void AddClusterLoops()
     {
         _memberLoops.AddRange(_files.Loops);
+        if (_files.Own is { } own)
+        {
+            var copies = new CopyLoop(own, new(own, _member.Images!, _member.Cache, _id), _links.Keys, _links.Paths, _id, _time, _log);
+            _files.FollowUnitFiles(copies.OnUnitFile);
+            AddLoop(copies.RunAsync, WatchedPart.Chore(copies.Progress, "copies images and downloads"));
+        }
+
         if (!_facts.IsWorker)
         {
             // A resolver that is down makes this loop slow, but is no fault of this machine.
@@ -289,7 +297,10 @@ public sealed class FleetServer : IAsyncDisposable
     private void AddMachineLoops()
     {
         var vitals = _facts.Vitals;
-        var trials = new MachineTrials(Path.GetFullPath(_config.StateDirectory), _manager, _time);
+        var trials = new MachineTrials(Path.GetFullPath(_config.StateDirectory), _manager, _time)
+        {
+            IsEngineHungAsync = _containers.IsEngineHungAsync,
+        };
         AddLoop(cancel => vitals.RunAsync(_member.Presence.OnChanged, cancel), WatchedPart.Loop(vitals.Progress, "measures the disks"));
         AddLoop(trials.RunAsync, trials.Parts);
         AddLoop(cancel => _stalls.RunAsync(_member.Presence.OnChanged, cancel), _member.ListParts());
@@ -351,8 +362,15 @@ public sealed class FleetServer : IAsyncDisposable
         };
         return new FleetApi(parts, cancel => WaitUntilAvailableAsync(_config.EtcdRequestTimeout, cancel), _log)
         {
-            IsStoreFull = () => _member.Presence.IsStoreFull,
-            FindObstacle = () => _member.Presence.Obstacle,
+            FindObstacle = () => _member.Presence switch
+            {
+                { Obstacle: { } ofReleases } => ofReleases,
+                { IsIdTaken: true } => "fleetd waits until an earlier registration of this machine has expired, as after a quick reboot. "
+                    + "If this lasts, another machine has the same ID",
+                { IsStoreFull: true } =>
+                    $"{FleetApi.NoStore}: etcd is full (alarm NOSPACE), so compact and defragment it, and disarm the alarm",
+                _ => null,
+            },
             Engine = _member.Engine,
         };
 

@@ -17,7 +17,7 @@ public static class FleetctlApplet
     private const string Outline = """
         Begin: setup import deploy apps status logs dashboard
         Change an application: secret rollback history scale restart run destroy
-        Find a fault: why exec top forward alerts journal cat
+        Find a fault: why exec top forward alerts journal cat retry-certificate
         Data and jobs: data list-timers mark-done
         Machines: list-machines reboot drain undrain rebalance ssh forget-machine adopt
         Single units: list-units list-unit-files start stop submit load unload
@@ -83,6 +83,7 @@ public static class FleetctlApplet
             RollbackCommand.Create(session),
             MarkDoneCommand.Create(session),
             SecretCommand.Create(session),
+            RetryCertificateCommand.Create(session),
             DataCommand.Create(session),
             RunCommand.Create(session),
             ListTimersCommand.Create(session),

@@ -191,6 +191,23 @@ class PushTest(InstanceTest):
         os.utime(self.instance.runtime / "push-failed", (time.time() - 30,) * 2)
         self.assertEqual((1, False), self.push(queued=1, pgbackrest="exit 0"))
 
+    def test_the_pushes_of_a_stop_share_one_limit(self):
+        self.set_state("stopping", seconds_ago=60)
+        pushes = [self.push(queued=3, pgbackrest="exit 0", elapsed=8) for _ in range(3)]
+        self.assertEqual((0, True), pushes[0])
+        self.assertEqual((1, False), pushes[2])
+
+    def test_a_push_that_hangs_gets_only_the_rest_of_that_limit(self):
+        self.set_state("stopping", seconds_ago=60)
+        (self.instance.runtime / "waited-in-stop").write_text("14\n")
+        self.assertEqual((1, True), self.push(queued=1, pgbackrest="exec sleep 10"))
+
+    def test_the_next_stop_has_the_whole_limit_again(self):
+        self.set_state("stopping", seconds_ago=60)
+        (self.instance.runtime / "waited-in-stop").write_text("15\n")
+        os.utime(self.instance.runtime / "waited-in-stop", (time.time() - 90,) * 2)
+        self.assertEqual((0, True), self.push(queued=1, pgbackrest="exit 0"))
+
     def test_a_long_stop_pushes_its_last_segment_although_an_earlier_push_has_failed(self):
         self.push(queued=1)
         os.utime(self.instance.runtime / "push-failed", (time.time() - 90,) * 2)
@@ -219,6 +236,20 @@ class PushTest(InstanceTest):
 
     def test_a_small_disk_allows_only_a_short_queue(self):
         self.assertEqual((0, False), self.push(queued=20, free_mib=300))
+
+
+class FetchTest(InstanceTest):
+    def test_a_bucket_that_hangs_fails_the_fetch(self):
+        runtime = self.instance.runtime
+        # This timeout makes each limit a short one.
+        for program, script in {"pgbackrest": "exec sleep 10", "timeout": 'shift 2; exec /usr/bin/timeout 0.1 "$@"'}.items():
+            (runtime / program).write_text(f"#!/bin/sh\n{script}\n")
+            (runtime / program).chmod(0o755)
+        for file in ("behind", "stanza", "config"):
+            (runtime / file).write_text("text")
+        variables = {"PATH": f"{runtime}:/usr/bin:/bin", "RUNTIME_DIRECTORY": runtime, "PGBACKREST_CONFIG": runtime / "config"}
+        result = subprocess.run([self.instance.recipe / "fetch-log", name(1, 1), "segment"], env=variables, capture_output=True)
+        self.assertEqual((1, b""), (result.returncode, result.stderr))
 
 
 class CatchUpTest(InstanceTest):

@@ -35,6 +35,9 @@ public sealed class MachinePresence(
     /// <summary>True if etcd has refused the last heartbeat because it is full.</summary>
     public bool IsStoreFull { get; private set; }
 
+    /// <summary>True while a registration with this machine's ID is not its own. That of its last boot ends with its TTL.</summary>
+    public bool IsIdTaken { get; private set; }
+
     /// <summary>The answer of <see cref="FindObstacleAsync"/>, while it holds the registration back.</summary>
     public string? Obstacle { get; private set; }
 
@@ -86,6 +89,7 @@ public sealed class MachinePresence(
                 bool wasRegistered = _index > 0;
                 bool? beat = await BeatAsync(machine, cancel);
                 IsStoreFull = false;
+                IsIdTaken = beat is null;
                 if (beat is { } isNew)
                 {
                     pause = _firstPause;
@@ -123,6 +127,7 @@ public sealed class MachinePresence(
                 }
 
                 told = unreachable.GetType();
+                IsIdTaken = false;
                 IsStoreFull = unreachable is EtcdException { IsStoreFull: true };
                 Volatile.Write(ref _isRegistered, false);
                 watch.OnBeatLost(watch.IsReplaced);

@@ -159,6 +159,7 @@ public sealed class UnitFiles(
     private async Task<bool> HasDataAsync(DesiredUnit unit, Assignment orders, bool isLoad, Action wake, CancellationToken cancel)
     {
         var places = isLoad && Previews is not null ? PlacesOf(unit) : null;
+        string? text = _texts.GetValueOrDefault(unit.Hash) ?? units.Current.GetValueOrDefault(unit.Name)?.Text;
         var request = new UnitData.Request(unit.Name, unit.Hash, orders.Previews.GetValueOrDefault(unit.Name), isLoad);
         if (!await _data.IsReadyAsync(request, PrepareDataAsync, wake, cancel))
         {
@@ -178,6 +179,11 @@ public sealed class UnitFiles(
             if (Data is not null && !orders.Copies.IsEmpty && await Data.FindLackAsync(unit, FindOwners(unit), cancel) is { } lack)
             {
                 return lack;
+            }
+
+            if (Data is not null && text is not null)
+            {
+                await Data.Guard.ShareAsync(unit.Name, UnitPlaces.Of(unit.Name, text, imageVolumes: []).Used, cancel);
             }
 
             if (places is not null)

@@ -106,6 +106,30 @@ internal sealed class DockerContainers : IDisposable
         }
     }
 
+    /// <summary>
+    /// True if a unit has a container here, and the engine takes a connection without answering. One that is stopped or missing does not
+    /// hang, and its units fail with the reason.
+    /// </summary>
+    public async Task<bool> IsHungAsync(CancellationToken cancel)
+    {
+        if (_followed.IsEmpty)
+        {
+            return false;
+        }
+
+        try
+        {
+            await WithinPatienceAsync(_docker.System.PingAsync, cancel);
+            return false;
+        }
+        catch (Exception failure) when (!cancel.IsCancellationRequested)
+        {
+            // After hours of a hang, the socket's queue of connections is full.
+            return failure is TimeoutException
+                || failure.GetBaseException() is SocketException { SocketErrorCode: SocketError.WouldBlock };
+        }
+    }
+
     public async Task RunAsync(CancellationToken cancel)
     {
         for (; ; )

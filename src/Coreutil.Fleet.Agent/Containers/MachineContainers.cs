@@ -39,6 +39,10 @@ public sealed class MachineContainers : IDisposable
     public async Task<string> DescribeAsync(ContainerReference container, CancellationToken cancel) =>
         $"{container.Engine}: {await Of(container.Engine).DescribeAsync(container.Name, cancel)}";
 
+    /// <inheritdoc cref="DockerContainers.IsHungAsync"/>
+    public async Task<bool> IsEngineHungAsync(CancellationToken cancel) =>
+        await _docker.IsHungAsync(cancel) || await _podman.IsHungAsync(cancel);
+
     public Task RunAsync(CancellationToken cancel) => Task.WhenAll(_docker.RunAsync(cancel), _podman.RunAsync(cancel));
 
     public void Dispose()

@@ -84,7 +84,7 @@ public sealed class DiskSpace
     {
         try
         {
-            var disk = Measure(FindExisting(directory));
+            var disk = MeasureAt(directory);
             if (disk.Free >= wanted)
             {
                 return;
@@ -99,7 +99,7 @@ public sealed class DiskSpace
             foreach (var file in spare.OrderBy(file => file.Kind))
             {
                 file.Remove();
-                if (Measure(FindExisting(directory)).Free >= wanted)
+                if (MeasureAt(directory).Free >= wanted)
                 {
                     return;
                 }
@@ -110,6 +110,9 @@ public sealed class DiskSpace
             // The write that needs the room, or the hourly cleaning, reports a broken disk with its path.
         }
     }
+
+    /// <param name="path">It need not exist yet.</param>
+    internal DiskSize MeasureAt(string path) => Measure(FindExisting(path));
 
     private static string FindExisting(string path) => Directory.Exists(path) ? path : FindExisting(Path.GetDirectoryName(path) ?? "/");
 

@@ -5,6 +5,7 @@ using Coreutil.Core.Files;
 using Coreutil.Core.Linux;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Fetching;
 
@@ -39,7 +40,7 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
     /// <summary>Returns the present value of a secret, or null if it is not set. Only a download with a login asks for it.</summary>
     public Func<string, CancellationToken, Task<byte[]?>> ReadSecret { get; init; } = (_, _) => Task.FromResult<byte[]?>(null);
 
-    /// <summary>Writes the checked content of an upload into a file. Null: the cache has only URLs.</summary>
+    /// <summary>Writes the checked content that the members keep into a file. Null: the cache has only URLs.</summary>
     public Func<FetchItem, Stream, CancellationToken, Task>? CopyUpload { get; init; }
 
     /// <summary>The unit's <c>$FETCH_DIRECTORY</c>. It does not depend on the order, servers or logins of the items.</summary>
@@ -71,6 +72,21 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
         var tree = CacheEntry.TreeOf(_directory, items);
         string source = string.Join(' ', items.Select(SourceOf));
         return _shared.RunAsync($"the check of {tree.Name}", source, stop => CheckAsync(tree, items, readsContent, stop), cancel);
+    }
+
+    /// <summary>Opens a checked download. Returns null if the cache lacks it, and may not ask the server.</summary>
+    /// <exception cref="IOException">The file cannot be had.</exception>
+    public async Task<FileStream?> OpenAsync(FetchItem item, bool asksServer, CancellationToken cancel)
+    {
+        var download = DownloadOf(item);
+        using var held = new Hold(this, [download]);
+        if (!asksServer && !download.IsComplete)
+        {
+            return null;
+        }
+
+        await _shared.RunAsync(download.Name, SourceOf(item), stop => DownloadAsync(item, stop), cancel);
+        return File.OpenRead(download.Content);
     }
 
     /// <summary>Returns how often a check has had to change the tree.</summary>
@@ -225,14 +241,30 @@ public sealed class FetchCache(string directory, ulong limit, TimeProvider time)
             Remove(download, mayBeHeld: true);
         }
 
-        var login = await Login.ReadAsync(item, ReadSecret, cancel);
         await MakeAsync(work => Publish(work, download), async path =>
         {
             await using var file = File.Create(path);
-            var fromUrl = new Download(item, login, limit, time) { MakeRoom = Space.BeginTransfer(_directory, cancel) };
-            await (item.IsUpload ? CopyUpload!(item, file, cancel) : fromUrl.CopyToAsync(file, cancel));
+            await (item.IsUpload ? CopyUpload!(item, file, cancel) : CopyUrlAsync(item, file, cancel));
             return file.Length;
         });
+    }
+
+    /// <summary>Takes the members' copy if the server or the login fails.</summary>
+    private async Task CopyUrlAsync(FetchItem item, FileStream file, CancellationToken cancel)
+    {
+        try
+        {
+            var login = await Login.ReadAsync(item, ReadSecret, cancel);
+            await new Download(item, login, limit, time) { MakeRoom = Space.BeginTransfer(_directory, cancel) }.CopyToAsync(file, cancel);
+        }
+        catch (FetchException) when (CopyUpload is not null)
+        {
+            // Most such files have no copy, so the server's failure is the one to report.
+            if (!await ExpectedFailure.TryAsync(CopyUpload(item, file, cancel)) || (ulong)file.Length > limit)
+            {
+                throw;
+            }
+        }
     }
 
     private long Unpack(FetchItem[] items, string root, CancellationToken cancel)

@@ -10,6 +10,14 @@ internal sealed class AlertTracker(AlertLedger stored)
 {
     public static readonly TimeSpan MessageInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>This many messages in <see cref="_earlyWindow"/> may come before their minute, so that no storm is a flood.</summary>
+    private const int MostEarlyMessages = 5;
+
+    private static readonly TimeSpan _earlyWindow = TimeSpan.FromMinutes(10);
+
+    /// <summary>The shortest time before an early message, which has a new alert.</summary>
+    private static readonly TimeSpan _newsInterval = TimeSpan.FromSeconds(10);
+
     /// <summary>A fault must be absent for this long, so that a unit that keeps crashing has one alert.</summary>
     private static readonly TimeSpan _calm = TimeSpan.FromSeconds(15);
 
@@ -35,6 +43,7 @@ internal sealed class AlertTracker(AlertLedger stored)
 
     private readonly Dictionary<(string Name, string Subject), DateTimeOffset> _absentSince = [];
     private readonly FlapMemory _flaps = new();
+    private readonly List<DateTimeOffset> _earlyMessages = [];
     private Alert[] _pending = stored.Pending;
     private AlertLedger _delivery = stored;
     private DateTimeOffset? _heldSince;
@@ -86,15 +95,21 @@ internal sealed class AlertTracker(AlertLedger stored)
     /// <param name="isMachineSilent">A machine has missed its heartbeat, so its routes may be down already.</param>
     public FiredAlert[] FindMessage(DateTimeOffset now, bool isMachineSilent = false)
     {
-        // The clock of the last leader may have been ahead.
-        bool hasEvent = IsDelivering && _fired.Values.Any(IsUntoldEvent);
-        bool isTooSoon = (now - _delivery.Attempted)?.Duration() < (hasEvent ? _eventInterval : MessageInterval);
-        var due = Setting is null || isTooSoon ? [] : FindDue(now);
+        _earlyMessages.RemoveAll(sent => (now - sent).Duration() >= _earlyWindow);
+        var due = Setting is null || FollowsWithin(ChooseInterval(), now) ? [] : FindDue(now);
         _heldSince = due is [] ? null : _heldSince ?? now;
         return due is [] || IsHeldBack(due, now, isMachineSilent) ? [] : due;
     }
 
-    public void OnAttempt(DateTimeOffset? time) => _delivery = _delivery with { Attempted = time };
+    public void OnAttempt(DateTimeOffset? time)
+    {
+        if (time is { } now && FollowsWithin(MessageInterval, now))
+        {
+            _earlyMessages.Add(now);
+        }
+
+        _delivery = _delivery with { Attempted = time };
+    }
 
     /// <param name="error">Null if the receiver has accepted the message.</param>
     public void OnSent(FiredAlert[] sent, string? error, DateTimeOffset now)
@@ -129,6 +144,26 @@ internal sealed class AlertTracker(AlertLedger stored)
 
     private static bool IsWorthStoring(Alert pending, DateTimeOffset now) =>
         now - pending.Since >= (AlertKind.IsUrgent(pending) ? _urgentWorthStoring : _worthStoring);
+
+    /// <summary>The clock of the last leader may have been ahead.</summary>
+    private bool FollowsWithin(TimeSpan interval, DateTimeOffset now) => (now - _delivery.Attempted)?.Duration() < interval;
+
+    /// <summary>Returns the shortest time between the last message and the next one.</summary>
+    private TimeSpan ChooseInterval()
+    {
+        if (!IsDelivering)
+        {
+            return MessageInterval;
+        }
+
+        if (_fired.Values.Any(IsUntoldEvent))
+        {
+            return _eventInterval;
+        }
+
+        bool hasNews = Firing.Any(fired => fired.Told is null);
+        return hasNews && _earlyMessages.Count < MostEarlyMessages ? _newsInterval : MessageInterval;
+    }
 
     private void Begin(Fault[] faults, DateTimeOffset now)
     {
@@ -218,10 +253,11 @@ internal sealed class AlertTracker(AlertLedger stored)
     private bool MayReturn(Alert ended, DateTimeOffset now) =>
         AlertKind.IsUrgent(ended) && (_flaps.Holds(ended, now) || _pending.Any(alert => alert.Key == ended.Key));
 
-    /// <summary>A message waits for a route that is about to fire, because the next one could follow only a minute later.</summary>
+    /// <summary>A message waits for a route that is about to fire, if the next one could follow only a minute later.</summary>
     private bool IsHeldBack(FiredAlert[] due, DateTimeOffset now, bool isMachineSilent)
     {
         bool isRouteNear = isMachineSilent || _pending.Any(AlertKind.IsUrgent);
-        return isRouteNear && !IsUrgentNews(due[0]) && now - _heldSince <= _longestHold;
+        int earlyMessages = _earlyMessages.Count + (FollowsWithin(MessageInterval, now) ? 1 : 0);
+        return isRouteNear && earlyMessages >= MostEarlyMessages && !IsUrgentNews(due[0]) && now - _heldSince <= _longestHold;
     }
 }

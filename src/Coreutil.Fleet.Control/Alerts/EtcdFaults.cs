@@ -6,7 +6,8 @@ namespace Coreutil.Fleet.Alerts;
 internal static class EtcdFaults
 {
     private const string Next = "etcdctl cluster-health";
-    private static readonly AlertKind[] _ofMembers = [AlertKind.EtcdDiskIsFull, AlertKind.EtcdMemberUnhealthy, AlertKind.EtcdHasAlarm];
+    private static readonly AlertKind[] _ofMembers =
+        [AlertKind.EtcdDiskIsFull, AlertKind.EtcdMemberDiverged, AlertKind.EtcdMemberUnhealthy, AlertKind.EtcdHasAlarm];
 
     public static IEnumerable<Fault> Find(AlertFacts facts)
     {
@@ -27,12 +28,17 @@ internal static class EtcdFaults
     public static IEnumerable<Fault> FindAlarms(IEnumerable<MemberRow> members) =>
         from member in members
         from alarm in EtcdAlarms.Of(member)
-        where alarm != EtcdAlarms.DiskFull
+        where alarm is not (EtcdAlarms.DiskFull or EtcdAlarms.Diverged)
         select AlertKind.EtcdHasAlarm.Of(alarm, $"etcd has an alarm: {member.Detail}", Next);
 
     private static Fault? FindOfMember(MemberRow member)
     {
         string[] alarms = [.. EtcdAlarms.Of(member)];
+        if (alarms.Contains(EtcdAlarms.Diverged))
+        {
+            return AlertKind.EtcdMemberDiverged.Of(member.Id, $"the etcd member on {member.Address}: {member.Detail}", "fleetctl status");
+        }
+
         if (alarms.Contains(EtcdAlarms.DiskFull))
         {
             return AlertKind.EtcdDiskIsFull.Of(member.Id, $"the disk of the etcd member on {member.Address} is full", Next);

@@ -51,7 +51,10 @@ internal static class IngressFaults
         var record = facts.Snapshot.Certificates.GetValueOrDefault(host);
         if (record?.Error is { } error)
         {
-            yield return AlertKind.CertificateFails.Of(host, $"{host} gets no new certificate: {error}", Status);
+            string cause = $"{host} gets no new certificate: {error}";
+            yield return record.RetryAt is null
+                ? AlertKind.CertificateFails.Of(host, cause, Status)
+                : AlertKind.CertificateFails.Of(host, cause, "fleetctl retry-certificate", host);
         }
 
         if (record?.Expires is { } end)

@@ -1,8 +1,10 @@
 using Coreutil.Fleet.Deployments;
+using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Scheduling;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Alerts;
 
@@ -20,7 +22,7 @@ internal static class UnitFaults
     public static IEnumerable<Fault> Find(AlertFacts facts) =>
     [
         .. FindOfStates(facts), .. FindUnhealthy(facts), .. FindOverdue(facts), .. FindRestarts(facts), .. FindOfData(facts),
-        .. FindWarnings(facts), .. FindWithoutPrimary(facts),
+        .. FindWarnings(facts), .. FindWithoutPrimary(facts), .. FindOnlyCopies(facts),
     ];
 
     public static bool IsDown(UnitRow row) => row.State == UnitRow.Failed || (row.IsWanted && _downStates.Contains(row.State));
@@ -80,6 +82,19 @@ internal static class UnitFaults
         where job.TargetState == TargetState.Launched && !job.HasRun && !facts.Changing.Contains(job.Name)
         from warning in UnitWarnings.OfSettings(job, facts.Snapshot)
         select AlertKind.UnitHasWarning.Of(job.Name, $"{job.Name} {warning}", "fleetctl why", job.Name);
+
+    private static IEnumerable<Fault> FindOnlyCopies(AlertFacts facts)
+    {
+        var (snapshot, copies) = (facts.Snapshot, new OnlyCopies(facts.Snapshot));
+        return
+            from job in snapshot.Jobs.Values
+            where Origin.AreWantedBy(job, snapshot) && job is { IsGlobal: false, IsExtra: false }
+            where snapshot.Machines.ContainsKey(job.TargetMachine!) && snapshot.CurrentStateOf(job) != TargetState.Inactive
+            let lack = copies.DescribeForAny(job)
+            where lack is not null
+            let cause = $"{job.Name} needs its registry or server for a failover, because {lack}"
+            select AlertKind.UnitHasOnlyCopy.Of(job.Name, cause, "fleetctl status --failover --machine", job.TargetMachine);
+    }
 
     private static IEnumerable<Fault> FindRestarts(AlertFacts facts)
     {

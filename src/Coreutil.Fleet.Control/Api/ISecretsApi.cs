@@ -20,6 +20,9 @@ public interface ISecretsApi
 
     /// <summary>Refuses a secret that a unit uses. Returns the other secrets.</summary>
     Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel);
+
+    /// <summary>Ends the pause after a failed order of a certificate. The present one stays until the new one is there.</summary>
+    Task RetryCertificateAsync(string host, CancellationToken cancel);
 }
 
 /// <param name="Version">Null if units name the secret, and it is not set.</param>

@@ -13,6 +13,7 @@ internal sealed class LossForecast(RegistrySnapshot snapshot, EtcdHealth etcd)
 {
     private readonly ClusterState _state = ClusterState.Of(snapshot);
     private readonly Quorum _quorum = new(snapshot, etcd);
+    private readonly OnlyCopies _onlyCopies = new(snapshot);
 
     private readonly ILookup<string, Job> _services = snapshot.Jobs.Values
         .Where(job => job is { TargetState: TargetState.Launched, RunsOnce: false, IsExtra: false })
@@ -39,6 +40,7 @@ internal sealed class LossForecast(RegistrySnapshot snapshot, EtcdHealth etcd)
         string? noQuorum = _quorum.WhyLost(lost);
         var forecast = new ServiceOutages(_state, lost, hasQuorum: noQuorum is null, canMove: isDrained || noQuorum is null, moveDelay)
         {
+            OnlyCopies = _onlyCopies,
             SeemsCutOff = noQuorum is not null && _quorum.HidesLoss(lost),
         };
         var services = _services.SelectMany(forecast.Find, (units, outage) => outage with { App = units.First().App })

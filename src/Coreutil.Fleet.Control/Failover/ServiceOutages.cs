@@ -18,6 +18,8 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
     /// <inheritdoc cref="Quorum.HidesLoss"/>
     public bool SeemsCutOff { get; init; }
 
+    public required OnlyCopies OnlyCopies { get; init; }
+
     private ClusterState After => field ??= Forecast.Settle(state with { Machines = state.Machines.RemoveRange(lost), Move = null });
 
     private Board BoardAfter => field ??= new(After);
@@ -105,6 +107,11 @@ internal sealed class ServiceOutages(ClusterState state, string[] lost, bool has
         string cause = $"it moves to {DataTexts.Label(After.Jobs[job.Name].TargetMachine!, state)}{data}";
         string advice = instances == 1 ? "run a template with Instances=2" : "keep the instances healthy and apart, with Conflicts=";
         string duration = $"about {GoDuration.Format(delay)} and its start";
+        if (OnlyCopies.Describe(job, After.Machines[After.Jobs[job.Name].TargetMachine!]) is { } lack)
+        {
+            (duration, cause) = ($"{duration}, if its registry or server answers", $"{cause}, but {lack}");
+        }
+
         return new(job.Service, Recovery.Move, duration, cause, job.Requirements.Service.IsWithdrawn ? advice : null);
     }
 

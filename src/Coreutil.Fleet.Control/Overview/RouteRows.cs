@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs.Routes;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 
@@ -59,7 +60,7 @@ internal static class RouteRows
             var ofInstances = presumed.SelectMany(state => WarningsOf(state, units[0].Service, warnings));
             bool lacksPrimary = presumed is [] && units.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => state.IsStandby);
             ofInstances = lacksPrimary ? ["standbys do not count, and no healthy instance passes CheckPrimary="] : ofInstances;
-            return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(record))
+            return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(route.Host, record))
             {
                 ServedBy = [.. serving.Select(machine => machine.Id)],
                 Warnings = [.. closed[route.Address].Union(ofInstances)],
@@ -94,6 +95,7 @@ internal static class RouteRows
         }
     }
 
-    private static string? ErrorOf(CertificateRecord? record) =>
-        record is { Error: { } error, RetryAt: { } next } ? $"{error} (next attempt at {next:u})" : record?.Error;
+    private static string? ErrorOf(string host, CertificateRecord? record) => record is { Error: { } error, RetryAt: { } next }
+        ? $"{error} (next attempt at {next:u}, or at once with {Hint.Of("retry-certificate", host)})"
+        : record?.Error;
 }

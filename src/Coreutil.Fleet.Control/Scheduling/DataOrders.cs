@@ -34,6 +34,11 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             return WhyUnknown(unit);
         }
 
+        if (DataTwins.FindOwnership(unit, state) is { } ownership)
+        {
+            return $"{ownership}: name that unit to {(machineId is null ? "give it up" : "choose its copy")}";
+        }
+
         if ((machineId is null ? WhyNotOwn(unit, views) : WhyNoCopy(views, machineId, isForced)) is { } refusal)
         {
             return refusal;
@@ -131,13 +136,10 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
         return hasBegun ? machineId : null;
     }
 
-    /// <summary>
-    /// The name of a dump must not give up the data of its database. Neither must its name before a rename, nor a copy of its file that
-    /// somebody has only submitted.
-    /// </summary>
+    /// <summary>The name of a dump must not give up the data of its database. Neither must its name before a rename.</summary>
     private string? WhyNotOwn(string unit, DataView[] views)
     {
-        foreach (var view in views.Where(view => !IsOwner(view) || HasHeir(view) || IsBystander(view)))
+        foreach (var view in views.Where(view => !IsOwner(view) || HasHeir(view)))
         {
             if (FindOtherOwners(view).MaxBy(use => use.IsPlaced) is { } owner)
             {
@@ -151,9 +153,6 @@ internal sealed class DataOrders(ClusterState state, DateTimeOffset now)
             view.Uses.Where(use => use is { Role: DataRole.Owner, Unit.Length: > 0 } && use.Unit != unit && IsCurrent(use));
 
         bool HasHeir(DataView view) => !state.Jobs.ContainsKey(unit) && FindOtherOwners(view).Any(use => state.Jobs.ContainsKey(use.Unit));
-
-        bool IsBystander(DataView view) => state.Jobs.GetValueOrDefault(unit) is { TargetState: TargetState.Inactive }
-            && view.Uses.All(use => use.Unit != unit) && FindOtherOwners(view).Any(use => state.Jobs.ContainsKey(use.Unit));
 
         bool IsOwner(DataView view) => view.Uses.Any(use => use.Unit == unit && use.Role == DataRole.Owner)
             || (state.Jobs.TryGetValue(unit, out var job) && DataView.RoleOf(job, view.Place) == DataRole.Owner);

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Coreutil.Etcd.Api;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Data;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Fleet.Registry;
 
@@ -43,8 +44,18 @@ public sealed partial class EtcdRegistry
     public Task<bool> RemoveSecretAsync(string name, CancellationToken cancel) =>
         TryDeleteAsync(paths.Secret(name), new(IsRecursive: true), cancel);
 
-    public Task<bool> RemoveCertificateRecordAsync(string host, CancellationToken cancel) =>
-        TryDeleteAsync(paths.Certificate(host), new(), cancel);
+    public async Task ChangeCertificateAsync(string host, Func<CertificateRecord, CertificateRecord> change, CancellationToken cancel)
+    {
+        var json = OperationJson.Default.CertificateRecord;
+        string key = paths.Certificate(host);
+        while (await keys.FindAsync(key, cancel) is { } found && OperationJson.TryRead(found.Value, json) is { } record)
+        {
+            if (await keys.SwapAsync(key, found, JsonSerializer.Serialize(change(record), json), cancel) > 0)
+            {
+                return;
+            }
+        }
+    }
 
     public async Task ReplaceFileAsync(Job job, StoredUnit file, CancellationToken cancel)
     {
@@ -76,7 +87,7 @@ public sealed partial class EtcdRegistry
                 continue;
             }
 
-            // A first record can be written just after the unit was destroyed. It must not stay for the next unit of this name.
+            // A first record can be written just after the unit was destroyed. After a crash here, BeginRunsAsync removes it.
             if (found is null && !(await ReadJobKeysAsync(name, cancel)).ContainsKey(paths.JobObject(name)))
             {
                 await TryDeleteAsync(paths.Runs(name), new(PrevValue: json), cancel);
@@ -97,8 +108,21 @@ public sealed partial class EtcdRegistry
         }
     }
 
-    public Task RestoreRunsAsync(string name, string record, CancellationToken cancel) =>
-        SwapAsync(paths.Runs(name), text => text is null, record, cancel);
+    public async Task BeginRunsAsync(string name, string? record, CancellationToken cancel)
+    {
+        // Most new units find no record, and the mirror spares them the read.
+        if (record is null && !mirror.MayHave(paths.Runs(name)))
+        {
+            return;
+        }
+
+        var leaves = await ReadJobKeysAsync(name, cancel);
+        var left = leaves.GetValueOrDefault(paths.Runs(name));
+        if (!leaves.ContainsKey(paths.JobObject(name)) && left?.Value != record)
+        {
+            await keys.SwapAsync(paths.Runs(name), left, record, cancel);
+        }
+    }
 
     public Task NoteRepairAsync(string name, RepairRecord record, CancellationToken cancel) =>
         keys.SetAsync(paths.Repairs(name), JsonSerializer.Serialize(record, OperationJson.Default.RepairRecord), new(_repairTtl), cancel);

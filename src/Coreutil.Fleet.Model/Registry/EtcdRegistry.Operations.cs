@@ -91,6 +91,11 @@ public sealed partial class EtcdRegistry
             await StoreUnitAsync(wanted, cancel);
         }
 
+        if (present is null)
+        {
+            await BeginRunsAsync(name, record: null, cancel);
+        }
+
         return await ChangeVersionAsync(name, present, wanted is null ? null : JobVersion.Of(wanted.Hash), TargetState.Launched, cancel);
     }
 

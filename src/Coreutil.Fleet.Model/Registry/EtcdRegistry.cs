@@ -63,6 +63,7 @@ public sealed partial class EtcdRegistry(IKeysApi keys, RegistryKeys paths, Regi
             await SetTargetStateAsync(name, target, cancel);
         }
 
+        await BeginRunsAsync(name, record: null, cancel);
         await keys.SetAsync(paths.JobObject(name), RegistryJson.WriteJobObject(name, JobVersion.Of(unit.Hash)), new(), cancel);
         var written = await keys.SetAsync(paths.TargetState(name), target.ToWireName(), new(), cancel);
         if (!await mirror.WaitForIndexAsync(written.Node.ModifiedIndex, _longestEcho, cancel) || !IsStored(unit))

@@ -24,8 +24,8 @@ public interface IApplicationRegistry
     /// <summary>Removes all versions. Returns false if the secret did not exist.</summary>
     Task<bool> RemoveSecretAsync(string name, CancellationToken cancel);
 
-    /// <summary>Forgets the failed orders of a host. Returns false if it has no record.</summary>
-    Task<bool> RemoveCertificateRecordAsync(string host, CancellationToken cancel);
+    /// <summary>Changes the present record of a host's certificate, if it has one.</summary>
+    Task ChangeCertificateAsync(string host, Func<CertificateRecord, CertificateRecord> change, CancellationToken cancel);
 
     /// <summary>Stores a file and gives it to a job, unless that job has got another one since it was read.</summary>
     Task ReplaceFileAsync(Job job, StoredUnit file, CancellationToken cancel);
@@ -39,8 +39,11 @@ public interface IApplicationRegistry
     /// <summary>Copies the runs of a unit into <see cref="Deployment.PrunedRuns"/>, before that deployment removes the unit.</summary>
     Task KeepRunsAsync(int deployment, string name, CancellationToken cancel);
 
-    /// <summary>Writes such a record back before its unit is created. It never replaces another record.</summary>
-    Task RestoreRunsAsync(string name, string record, CancellationToken cancel);
+    /// <summary>
+    /// Gives a unit that is about to be created such a record, or none. It replaces what a crash has left of an earlier unit of that name,
+    /// and never the record of a unit that exists.
+    /// </summary>
+    Task BeginRunsAsync(string name, string? record, CancellationToken cancel);
 
     /// <summary>Makes present or coming units deployed ones, until they are destroyed.</summary>
     /// <param name="app">Their new owner. Null leaves the owner as it is.</param>

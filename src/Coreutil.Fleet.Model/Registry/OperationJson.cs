@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Registry.Applications;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
@@ -40,6 +41,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(AlertLedger))]
 [JsonSerializable(typeof(Withdrawal))]
 [JsonSerializable(typeof(ForcedStop))]
+[JsonSerializable(typeof(OriginCopy))]
 public sealed partial class OperationJson : JsonSerializerContext
 {
     /// <summary>A damaged deployment counts as halted, so that it neither changes a unit nor blocks the next deployment.</summary>
@@ -128,6 +130,10 @@ public sealed partial class OperationJson : JsonSerializerContext
     /// <param name="read">Returns the value of a key in the unit's directory, or null.</param>
     public static UnitRecord ReadUnit(string name, ulong createdIndex, Func<string, string?> read) =>
         FormerRecords.AddTo(TryRead(read("x-unit"), Default.UnitRecord) ?? new(Jobs.UnitRecord.IdOf(name, createdIndex)), read);
+
+    /// <summary>The checksums become the names of files, so a record with any other text counts as missing.</summary>
+    public static OriginCopy? ReadCopy(string? text) =>
+        TryRead(text, Default.OriginCopy) is { } copy && copy.Files.All(sum => PinnedImage.IsDigest($"sha256:{sum}")) ? copy : null;
 
     public static Preview? ReadPreview(string? text) => TryRead(text, Default.Preview);
 

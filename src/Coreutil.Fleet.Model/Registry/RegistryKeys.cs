@@ -145,6 +145,11 @@ public sealed class RegistryKeys(string prefix)
 
     public string SupplyNotes => $"{Root}/x-supplies";
 
+    public string Copies => $"{Root}/x-copies";
+
+    /// <summary>What a member keeps of an image from a registry, or of a download.</summary>
+    public string Copy(string origin, string machineId) => $"{Copies}/{origin},{machineId}";
+
     /// <summary>Exists while alerts are sent.</summary>
     public string AlertSetting => $"{Root}/x-alerts/receiver";
 

@@ -86,6 +86,15 @@ public sealed class RegistryMirror(IKeysApi keys, RegistryKeys layout, TimeProvi
     /// </summary>
     private bool ShowsStore => _isLive && !_storeReplaced.IsCancellationRequested;
 
+    /// <summary>False only if the mirror is live and lacks the key. It also knows the keys that no snapshot shows.</summary>
+    public bool MayHave(string key)
+    {
+        lock (_lock)
+        {
+            return !ShowsStore || _view.Has(key[(layout.Root.Length + 1)..]);
+        }
+    }
+
     /// <inheritdoc cref="IRegistry.TakeChanges"/>
     public (RegistrySnapshot Snapshot, RegistryChanges? Changes) TakeChanges()
     {

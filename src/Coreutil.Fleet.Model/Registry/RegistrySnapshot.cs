@@ -94,6 +94,9 @@ public sealed record RegistrySnapshot
     /// <summary>The certificates of the routes, by host.</summary>
     public ImmutableSortedDictionary<string, CertificateRecord> Certificates { get; init; } = Sorted<CertificateRecord>();
 
+    /// <summary>The members' copies of images and downloads, by the last part of their keys.</summary>
+    public ImmutableSortedDictionary<string, OriginCopy> Copies { get; init; } = Sorted<OriginCopy>();
+
     /// <summary>Why machines cannot load units yet, by unit and machine.</summary>
     public ImmutableSortedDictionary<string, IReadOnlyDictionary<string, SupplyNote>> SupplyNotes { get; init; } =
         Sorted<IReadOnlyDictionary<string, SupplyNote>>();

@@ -31,6 +31,9 @@ public static class RegistryTree
         return view.Snapshot().Previews;
     }
 
+    public static async Task<OriginCopy[]> ReadCopiesAsync(IKeysApi keys, RegistryKeys layout, CancellationToken cancel) =>
+        [.. (await keys.ListFilesAsync(layout.Copies, cancel)).Select(node => OperationJson.ReadCopy(node.Value)).OfType<OriginCopy>()];
+
     public static Dictionary<string, MirroredKey> Flatten(KeyNode? root, string rootKey)
     {
         var flat = new Dictionary<string, MirroredKey>(StringComparer.Ordinal);

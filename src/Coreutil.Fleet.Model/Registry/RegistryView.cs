@@ -33,6 +33,9 @@ internal sealed class RegistryView
     // Null while nobody takes them.
     private RegistryChanges? _changes;
 
+    /// <param name="name">The key relative to the root.</param>
+    public bool Has(string name) => Split(name) is var (branch, leaf) && _branches.GetValueOrDefault(branch)?.ContainsKey(leaf) == true;
+
     /// <summary>Returns true if the value changed.</summary>
     /// <param name="name">The key relative to the root, such as <c>job/x.service/target</c>.</param>
     public bool Set(string name, MirroredKey key)
@@ -173,6 +176,7 @@ internal sealed class RegistryView
         var secrets = _snapshot.Secrets.ToBuilder();
         var certificates = _snapshot.Certificates.ToBuilder();
         var notes = _snapshot.SupplyNotes.ToBuilder();
+        var copies = _snapshot.Copies.ToBuilder();
         var dataMarks = _snapshot.DataMarks.ToBuilder();
         var backups = _snapshot.Backups.ToBuilder();
         var data = _snapshot.Data;
@@ -255,6 +259,9 @@ internal sealed class RegistryView
                 case "x-certificates":
                     Put(certificates, branch.Name, ReadAll(leaves, OperationJson.Default.CertificateRecord).GetValueOrDefault(""));
                     break;
+                case "x-copies":
+                    Put(copies, branch.Name, OperationJson.ReadCopy(leaves.GetValueOrDefault("").Value));
+                    break;
                 case "x-data":
                     data = ReadData(data, branch.Name, leaves.GetValueOrDefault("").Value);
                     break;
@@ -317,6 +324,7 @@ internal sealed class RegistryView
             EngineVersion = _branches.GetValueOrDefault(new("engine", "version"))?.GetValueOrDefault("").Value,
             Secrets = secrets.ToImmutable(),
             Certificates = certificates.ToImmutable(),
+            Copies = copies.ToImmutable(),
             SupplyNotes = notes.ToImmutable(),
             HasNewerUnits = _branches.GetValueOrDefault(new("x-registry", "newer-units")) is { Count: > 0 },
             Preparations = preparations,

@@ -12,13 +12,19 @@ namespace Coreutil.Fleet.Uploads;
 /// <param name="Earlier">Those that only a rollback needs. The newest come first, and those of previews last.</param>
 public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<string> Earlier)
 {
-    private static readonly TimeSpan _listingPatience = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan ListingPatience = TimeSpan.FromSeconds(15);
 
     /// <summary>Those that only the history of previews has, also of ended ones.</summary>
     public ImmutableArray<string> OfPreviews { get; init; } = [];
 
+    /// <summary>The copies of the images and downloads of placed units. They are in no backup, and give way to uploads.</summary>
+    public ImmutableHashSet<string> Copies { get; init; } = [];
+
+    /// <summary>The other copies, which only a rollback needs.</summary>
+    public ImmutableHashSet<string> EarlierCopies { get; init; } = [];
+
     public static async Task<FileUses> ReadAsync(IKeysApi keys, RegistryKeys paths, CancellationToken cancel) =>
-        Of(await RegistryTree.ReadAsync(keys, paths, cancel, _listingPatience));
+        Of(await RegistryTree.ReadAsync(keys, paths, cancel, ListingPatience));
 
     public static FileUses Of(RegistrySnapshot snapshot)
     {
@@ -34,9 +40,13 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
         var withoutOwner = snapshot.UnitFiles.Keys.Except(files.SelectMany(hashes => hashes));
         var permanent = SumsOf([.. files[FileOwner.Permanent], .. withoutOwner]);
         var ofPreviews = SumsOf([.. files[FileOwner.Preview]]);
+        var wanted = Origin.ListWanted(snapshot).Select(one => one.Origin.Key).ToHashSet();
+        var isWanted = snapshot.Copies.Values.ToLookup(copy => wanted.Contains(copy.Origin));
         return new(current, [.. permanent.Union(ofPreviews).Except(current)])
         {
             OfPreviews = [.. ofPreviews.Union(SumsOf([.. files[FileOwner.EndedPreview]])).Except(permanent).Except(current)],
+            Copies = [.. isWanted[true].SelectMany(copy => copy.Files)],
+            EarlierCopies = [.. isWanted[false].SelectMany(copy => copy.Files)],
         };
 
         ImmutableArray<string> SumsOf(string?[] hashes) =>
@@ -44,11 +54,12 @@ public sealed record FileUses(ImmutableArray<string> Current, ImmutableArray<str
     }
 
     /// <summary>Returns the uploads that a unit file names. They are the same for a template and its instances.</summary>
-    public static IEnumerable<FetchItem> ItemsOf(UnitFile file) => file.ListValues(XFleetRequirements.Section, XFleetTable.Fetch.Name)
+    public static IEnumerable<FetchItem> ItemsOf(UnitFile file) =>
+        FetchesOf(file).Where(item => item.IsUpload).Concat(FetchItem.UploadsOf(PinnedImage.Read(file)));
+
+    internal static IEnumerable<FetchItem> FetchesOf(UnitFile file) => file.ListValues(XFleetRequirements.Section, XFleetTable.Fetch.Name)
         .Select(line => FetchItem.ParseWithoutOptions(XFleetSyntax.Joined(line)))
-        .OfType<FetchItem>()
-        .Where(item => item.IsUpload)
-        .Concat(FetchItem.UploadsOf(PinnedImage.Read(file)));
+        .OfType<FetchItem>();
 
     internal static IEnumerable<FetchItem> ItemsOf(string text) => MayNameUpload(text) ? ItemsOf(new UnitFile(UnitText.Read(text))) : [];
 

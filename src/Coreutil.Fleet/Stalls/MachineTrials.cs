@@ -7,8 +7,8 @@ using Coreutil.Units;
 namespace Coreutil.Fleet.Stalls;
 
 /// <summary>
-/// Tries what every start of a unit needs: a synced write, and an answer of the unit manager. An idle machine does neither by itself, and
-/// would learn of a fault only from its next unit.
+/// Tries what the start of a unit needs: a synced write, and an answer of the unit manager and of the container engine. An idle machine
+/// does none of that by itself, and would learn of a fault only from its next unit.
 /// </summary>
 /// <param name="directory">The state directory of fleetd.</param>
 internal sealed class MachineTrials(string directory, IUnitManager manager, TimeProvider time)
@@ -18,19 +18,31 @@ internal sealed class MachineTrials(string directory, IUnitManager manager, Time
 
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(30);
+
+    /// <summary>An engine that starts with many containers takes connections long before it answers.</summary>
+    private static readonly TimeSpan _engineLimit = TimeSpan.FromMinutes(1);
+
     private readonly LoopProgress _disk = new();
     private readonly LoopProgress _manager = new();
+    private readonly LoopProgress _engine = new();
     private volatile string? _diskError;
+
+    /// <inheritdoc cref="Containers.MachineContainers.IsEngineHungAsync"/>
+    public Func<CancellationToken, Task<bool>> IsEngineHungAsync { get; init; } = _ => Task.FromResult(false);
 
     public WatchedPart[] Parts =>
     [
         new(_disk, _limit, DescribeDisk) { IsDependency = true },
         new(_manager, _limit, () => "its unit manager does not answer") { IsDependency = true, HidesStates = true },
+
+        // No loop waits for the engine, so its hang explains no other stall.
+        new(_engine, _engineLimit, () => "its container engine does not answer") { WorksWithoutStore = true },
     ];
 
-    /// <summary>Each trial has its own loop, so that a hang of one does not hide the other.</summary>
-    public Task RunAsync(CancellationToken cancel) =>
-        Waiting.UntilFirstEndAsync([stop => RepeatAsync(TryDiskAsync, stop), stop => RepeatAsync(TryManagerAsync, stop)], cancel);
+    /// <summary>Each trial has its own loop, so that a hang of one does not hide the others.</summary>
+    public Task RunAsync(CancellationToken cancel) => Waiting.UntilFirstEndAsync(
+        [stop => RepeatAsync(TryDiskAsync, stop), stop => RepeatAsync(TryManagerAsync, stop), stop => RepeatAsync(TryEngineAsync, stop)],
+        cancel);
 
     internal async Task TryDiskAsync(CancellationToken cancel)
     {
@@ -58,6 +70,15 @@ internal sealed class MachineTrials(string directory, IUnitManager manager, Time
         catch (Exception failure) when (ExpectedFailure.Is(failure))
         {
             // The work stays open, so failures add up to a stall as silence does.
+        }
+    }
+
+    internal async Task TryEngineAsync(CancellationToken cancel)
+    {
+        _engine.Begin();
+        if (!await IsEngineHungAsync(cancel))
+        {
+            _engine.End();
         }
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Coreutil.Core.CommandLine;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Apps;
 using Coreutil.Fleetctl.Data;
@@ -96,8 +97,19 @@ internal static class DeployCommand
                 session.Context.Out.Write(output.IsJson(parsed) ? run.FormatJson(request.IsDryRun) : "");
             }
 
-            async Task<int> ShipAndDeployAsync() =>
-                await run.RunAsync(await new DeployShipping(api, context, shipment).RunAsync(units, request, cancel), cancel);
+            async Task<int> ShipAndDeployAsync()
+            {
+                var shipping = new DeployShipping(api, context, shipment);
+                try
+                {
+                    return await run.RunAsync(await shipping.RunAsync(units, request, cancel), cancel);
+                }
+                catch (FleetApiException refused) when (refused.Code == ErrorCode.Cancelled)
+                {
+                    await shipping.UntagBuildsAsync(cancel);
+                    throw;
+                }
+            }
         }
     }
 

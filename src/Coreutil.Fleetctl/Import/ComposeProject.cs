@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Applications.Planning;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Jobs.Quadlets;
 
 namespace Coreutil.Fleetctl.Import;
 
@@ -92,6 +93,11 @@ internal static class ComposeProject
     private static void CheckLocal(ComposeValue resource, string driver, ImportPlan plan)
     {
         resource["name"].Skip();
+        if (LocalName.FindError(resource.Name) is { } error)
+        {
+            plan.Refuse(resource, $"it {error}");
+        }
+
         if (resource["external"].IsTrue)
         {
             plan.Refuse(resource["external"], "an application has only networks and volumes of its own: remove the key");

@@ -28,6 +28,9 @@ internal sealed class ProcessSettings(ComposeValue service, ContainerText unit, 
         Array.ForEach(service["environment"].Entries, AddVariable);
         AddHealthCheck(service["healthcheck"]);
         Array.ForEach(service["labels"].Entries, label => AddAssignment(label, "Label"));
+
+        // Compose has merged these files into the labels.
+        service["label_file"].Skip();
         Array.ForEach(service["logging"]["options"].Entries, option => AddAssignment(option, "LogOpt"));
         Array.ForEach(service["sysctls"].Entries, sysctl => AddAssignment(sysctl, "Sysctl"));
         if (_secretLines.Count > 0)

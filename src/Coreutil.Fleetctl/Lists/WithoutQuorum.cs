@@ -1,7 +1,9 @@
 using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
+using Coreutil.Fleet.Failover;
 using Coreutil.Fleet.Overview;
+using Coreutil.Fleet.Registry;
 using Coreutil.Fleetctl.Selection;
 
 namespace Coreutil.Fleetctl.Lists;
@@ -12,7 +14,9 @@ internal sealed class WithoutQuorum(LocalView view, FleetApiException refusal)
 {
     public string MachineId => view.Machine;
 
-    public string Notice => $"fleetd cannot use etcd, so only the units on {view.Name} can be reached.";
+    public string Notice => $"fleetd {(HasQuorum ? "is not ready" : "cannot use etcd")}, so only the units on {view.Name} can be reached.";
+
+    private bool HasQuorum => new Quorum(RegistrySnapshot.Empty, view.Etcd).Holds;
 
     /// <exception cref="FleetApiException">The fleetd tells nothing without etcd.</exception>
     public static async Task<WithoutQuorum> ReadAsync(IFleetApi api, FleetApiException refusal, CancellationToken cancel)
@@ -32,7 +36,10 @@ internal sealed class WithoutQuorum(LocalView view, FleetApiException refusal)
         {
             var local = await ReadAsync(api, failure, cancel);
             context.Out.Write(local.Describe());
-            throw local.Fail("Bring back a majority of etcd's members. Until then, 'fleetctl logs' and 'exec' work for the units above.");
+            string remedy = local.HasQuorum
+                ? "etcd has its quorum, so try again in a minute, or see the log of fleetd"
+                : "Bring back a majority of etcd's members";
+            throw local.Fail($"{remedy}. Until then, 'fleetctl logs' and 'exec' work for the units above.");
         }
     }
 

@@ -14,6 +14,7 @@ namespace Coreutil.Fleetctl.Operations;
 internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipment shipment)
 {
     private readonly DeployRun _run = new(api, context);
+    private readonly HashSet<ImageBuild> _builds = [];
 
     /// <summary>Returns the request with its files.</summary>
     public async Task<DeployRequest> RunAsync(List<LocalUnit> units, DeployRequest request, CancellationToken cancel)
@@ -22,7 +23,7 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
         var builds = units.FindAll(unit => shipment.Pins.Builds(unit.Build));
         foreach (var unit in builds)
         {
-            await shipment.Pins.CheckAsync(unit.Build!, cancel);
+            _builds.Add(await shipment.Pins.CheckAsync(unit.Build!, cancel));
         }
 
         if (builds.Count > 0)
@@ -31,6 +32,15 @@ internal sealed class DeployShipping(IFleetApi api, AppletContext context, Shipm
         }
 
         return await ShipAsync(units, request, cancel);
+    }
+
+    /// <summary>The builds of a cancelled command may have taken their tags from those of the later one.</summary>
+    public async Task UntagBuildsAsync(CancellationToken cancel)
+    {
+        foreach (var build in _builds)
+        {
+            await build.UntagAsync(cancel);
+        }
     }
 
     private async Task<DeployRequest> ShipAsync(List<LocalUnit> units, DeployRequest request, CancellationToken cancel)

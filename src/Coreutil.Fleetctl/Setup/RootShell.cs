@@ -96,7 +96,7 @@ internal sealed class RootShell : IDisposable
         }
 
         string limit = Says("Connection refused") ? ". After six logins, 'ufw limit' refuses more until you pause for 30 seconds" : "";
-        return $"ssh has no connection: check the name, the network and sshd on port {port}{limit}";
+        return $"ssh has no connection: check the name, the network and sshd on port {port}{limit}{SshPenalty.Explain(said)}";
 
         bool Says(string words) => said.Contains(words, StringComparison.Ordinal);
     }

@@ -19,6 +19,8 @@ internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi?
     /// <summary>Docker uses BuildKit unasked from this version on. Compose always does.</summary>
     private const int FirstWithBuildKit = 23;
 
+    private readonly HashSet<string> _builtIds = new(StringComparer.Ordinal);
+
     /// <summary>Finds the engine, and judges the build. Nobody knows beforehand whether it gives a new image.</summary>
     /// <exception cref="FleetApiException">The image would get a private file, or an argument that is not meant.</exception>
     /// <exception cref="IOException">There is no engine, or the image would get the secrets of an import.</exception>
@@ -57,12 +59,32 @@ internal sealed class ImageBuild(BuildFile file, EngineClient client, IFilesApi?
         {
             var facts = await ImageFacts.ReadAsync(client, own, cancel)
                 ?? throw new IOException($"the builder has not given the image to {client.Engine}: add PodmanArgs=--load");
+            _builtIds.Add(facts.Id);
             return await new LocalImage(name, client, facts).SaveAsync(architecture ?? facts.Architecture, cluster, context, cancel);
         }
         finally
         {
             await client.RunAsync(["rmi", "--no-prune", own], CancellationToken.None).EndAsync();
             await RemoveIfUntaggedAsync(former, cancel).EndAsync();
+        }
+    }
+
+    /// <summary>Removes the file's tags from the built image, so that <c>--no-build</c> cannot ship it. Others keep theirs.</summary>
+    public async Task UntagAsync(CancellationToken cancel)
+    {
+        foreach (string tag in file.Tags)
+        {
+            try
+            {
+                if (await ImageFacts.ReadAsync(client, tag, cancel) is { } facts && _builtIds.Contains(facts.Id))
+                {
+                    await client.RunAsync(["rmi", "--no-prune", tag], cancel);
+                }
+            }
+            catch (EngineException failure)
+            {
+                context.Error.Note($"{tag} may still be the image of this command, so build again before --no-build: {failure.Message}");
+            }
         }
     }
 

@@ -72,6 +72,7 @@ internal sealed class LoginChoice(Func<string, string?, CancellationToken, Task<
     private static SshLogin AddOptions(SshLogin login, SshSettings settings, OpenSshConfig config) => login with
     {
         HasRemoteCommand = config["remotecommand"] is not null,
+        HasForwardings = (config["localforward"] ?? config["remoteforward"] ?? config["dynamicforward"]) is not null,
         IsShared = config["controlpath"] is not null,
         HasJumpHost = (config["proxyjump"] ?? config["proxycommand"]) is not null,
         AcceptsNewKey = !settings.HasTypedKnownHosts && config["stricthostkeychecking"] is "accept-new" or "false",

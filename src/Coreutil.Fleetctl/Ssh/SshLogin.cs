@@ -16,6 +16,9 @@ internal sealed record SshLogin(string User, string Host, int Port)
     /// <summary>The configuration has a <c>RemoteCommand</c>, beside which ssh refuses any other command.</summary>
     public bool HasRemoteCommand { get; init; }
 
+    /// <summary>The configuration forwards ports, which each of fleetctl's logins would try to open again.</summary>
+    public bool HasForwardings { get; init; }
+
     /// <summary>The configuration lets connections share one login, which keeps the groups that the user had at its beginning.</summary>
     public bool IsShared { get; init; }
 

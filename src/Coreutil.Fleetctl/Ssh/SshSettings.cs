@@ -102,7 +102,10 @@ internal sealed record SshSettings
     public ImmutableArray<string> PortThroughTunnel(int localPort, string target)
     {
         string forward = string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{localPort}:{target}");
-        return ToBastion(["-N", "-o", "ExitOnForwardFailure=yes", "-L", forward]);
+
+        // ClearAllForwardings would clear this one too.
+        var forwarding = this with { Bastion = Bastion with { HasForwardings = false } };
+        return forwarding.ToBastion(["-N", "-o", "ExitOnForwardFailure=yes", "-L", forward]);
     }
 
     private static string[] To(string host, int port, string[] options) => [.. options, "-p", port.ToString(CultureInfo.InvariantCulture), "--", host];
@@ -122,6 +125,7 @@ internal sealed record SshSettings
         "-l", login.User,
         .. login.IdentityFiles.SelectMany(file => (string[])["-i", file]),
         .. login.HasRemoteCommand ? (string[])["-o", "RemoteCommand=none"] : [],
+        .. login.HasForwardings ? (string[])["-o", "ClearAllForwardings=yes"] : [],
         .. login.PrefersEcdsa ? (string[])["-o", "HostKeyAlgorithms=^ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521"] : [],
         "-o", string.Create(CultureInfo.InvariantCulture, $"ConnectTimeout={Math.Max(1, Math.Ceiling(TimeoutSeconds))}"),
         "-o", $"ForwardAgent={(isForwardingAgent ? "yes" : "no")}",

@@ -61,7 +61,7 @@ internal sealed class TunnelProcess : IDisposable
         return exitCode switch
         {
             CommandNotFound => $"ssh has logged in to {host}, but {user} has no fleetctl in PATH there, nor in /opt/bin",
-            SshClient.OwnFailure => $"ssh could not connect to {host}: see its message above, and check --tunnel",
+            SshClient.OwnFailure => $"ssh could not connect to {host}: see its message above, and check --tunnel{SshPenalty.Explain(said)}",
             _ => $"the tunnel to {target} on {host} has closed without an answer",
         };
 

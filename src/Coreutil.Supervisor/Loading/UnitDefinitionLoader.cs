@@ -158,10 +158,13 @@ public sealed class UnitDefinitionLoader(SpecifierContext specifiers, string? wh
             MountsFor = [.. unit.Words("RequiresMountsFor").SelectMany(UnitPathName.MountsOnTheWayTo).Distinct()],
         };
 
+        // systemd drops a unit's dependency on itself. With OnFailure= or OnSuccess=, the unit would otherwise start after each end.
+        ImmutableArray<string> Names(string setting) => [.. unit.Words(setting).Select(Instantiate).Where(name => name != unit.Unit)];
+
         // A template stands for an instance: the instance name of this unit, or the name of this unit if it is not an instance.
-        ImmutableArray<string> Names(string setting) => [.. unit.Words(setting).Select(name => UnitName.IsTemplate(name)
+        string Instantiate(string name) => UnitName.IsTemplate(name)
             ? $"{UnitName.Prefix(name)}@{(UnitName.IsInstance(unit.Unit) ? UnitName.Instance(unit.Unit) : UnitName.Prefix(unit.Unit))}.{UnitName.Suffix(name)}"
-            : name)];
+            : name;
     }
 
     private static ImmutableArray<UnitCondition> ReadConditions(UnitSection unit, string prefix)

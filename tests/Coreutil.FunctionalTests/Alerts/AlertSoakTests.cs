@@ -97,9 +97,9 @@ public sealed class AlertSoakTests
         [
             "AlertsNotDelivered", "CertificateMissing", "ConnectIsBlocked", "EtcdDiskIsFull", "EtcdHasAlarm", "EtcdMembersUnknown",
             "FleetClusterDown", "FleetRegistryUnreachable", "FleetTimerOverdue", "FleetUnitHasWarning", "FleetUnitUnhealthy",
-            "FleetNoPrimary", "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
+            "FleetNoPrimary", "FleetUnitHasOnlyCopy", "IngressIsDown", "InstanceUnreachable", "OutOfMemory",
             "DaemonRestarted", "FleetMachineStalled", "FleetPrimaryChanged", "LinkIsDown", "ServiceUnreachable", "ClockIsWrong",
-            "EtcdMemberRefilled", "PortsAreOpen", "NetworkIsPublic",
+            "EtcdMemberRefilled", "EtcdMemberDiverged", "PortsAreOpen", "NetworkIsPublic",
         ];
         Assert.Empty(Prometheus.AlertNames.Except(await site.ReadPrometheusAsync()).Except(ofOtherTests));
     }
@@ -136,9 +136,11 @@ public sealed class AlertSoakTests
     {
         Assert.Equal(_site.Told.Select(told => told.Name).Union([neverSent]).Order(), (await _site.ReadPrometheusAsync()).Order());
 
-        // The ways of two messages differ by a few seconds.
+        // Only a new alert may come before its minute. The ways of two messages differ by a few seconds.
         long[] times = [.. _site.Told.Select(told => told.Time).Distinct()];
-        Assert.All(times.Zip(times.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, 55, long.MaxValue));
+        var early = times.Zip(times.Skip(1)).Where(pair => pair.Second - pair.First < 55).ToArray();
+        Assert.All(early, pair => Assert.InRange(pair.Second - pair.First, 5, long.MaxValue));
+        Assert.All(early, pair => Assert.Contains(_site.Told, told => told.Time == pair.Second && told.State == "firing"));
     }
 
     private async Task CauseFaultsAsync()

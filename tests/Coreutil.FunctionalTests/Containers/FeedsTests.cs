@@ -106,16 +106,16 @@ public sealed class FeedsTests
 
     private static async Task LoseMachineAndRegistryAsync(NspawnHost first, NspawnHost lost, NspawnHost spare)
     {
+        await first.UntilAsync("fleetctl status --failover >/run/forecast && ! grep 'only copy' /run/forecast");
         await first.ShellAsync("systemctl stop docker-registry");
 
         // This machine may have looked up the tag.
         await spare.ShellAsync("docker images -q localhost/fleet-image/single | xargs -r docker rmi");
         await lost.CrashAsync();
         await first.UntilAsync("test $(fleetctl list-machines --no-legend | wc -l) = 2");
-        await first.UntilAsync("fleetctl why single | grep 'cannot pull'");
         await first.UntilAsync($"{AllRouted} && curl -sf https://staging.example.com/healthcheck");
-        await first.ShellAsync("systemctl start docker-registry");
         await first.UntilAsync("fleetctl exec single /busybox env | grep -x V=first");
+        await first.ShellAsync("systemctl start docker-registry");
         await first.UntilAsync("test $(fleetctl list-units | grep -c 'worker.*running') = 2");
     }
 

@@ -5,6 +5,7 @@ using Coreutil.FunctionalTests.Upgrades;
 namespace Coreutil.FunctionalTests.Laptop;
 
 /// <summary>docs/guides/upgrade.md, "Downgrade".</summary>
+[NeedsEarlierRelease]
 public sealed class DowngradeTests
 {
     private const string Up = "fleetctl setup --release /root/release root@n1,n2,n3";

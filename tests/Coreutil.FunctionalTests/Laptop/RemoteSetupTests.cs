@@ -68,6 +68,7 @@ public sealed class RemoteSetupTests
     }
 
     [Fact]
+    [NeedsEarlierRelease]
     public async Task The_managed_client_upgrades_the_last_release_and_adds_a_worker_without_a_failed_visit()
     {
         await using var network = await EarlierRelease.StartNetworkAsync(NspawnHost.WebRoot);

@@ -233,6 +233,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="EtcdHasAlarm",job="c",alarm="store_full"}', value: 1 }
 
+  - name: a member that has diverged fires at once, and only as such
+    interval: 1m
+    input_series:
+      - { series: 'fleet_etcd_member_healthy{job="c",instance="a",member="2",address="h2"}', values: 0x5 }
+      - { series: 'fleet_etcd_member_alarm{job="c",instance="a",member="2",address="h2",alarm="diverged"}', values: 1x5 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="EtcdMemberDiverged",job="c",address="h2"}', value: 1 }
+
   - name: a file of confd fires once for all machines
     interval: 1m
     input_series:
@@ -293,6 +304,7 @@ tests:
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitUnhealthy",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetNoPrimary",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitHasWarning",subject="s"}', values: 1 stale }
+      - { series: 'fleet_alert{job="c",instance="a",name="FleetUnitHasOnlyCopy",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="FleetTimerOverdue",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="OutOfMemory",subject="s"}', values: 1 stale }
       - { series: 'fleet_alert{job="c",instance="a",name="DiskAlmostFull",subject="s"}', values: 1 stale }
@@ -325,6 +337,7 @@ tests:
           - { labels: '{alertname="FleetUnitUnhealthy",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetNoPrimary",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetUnitHasWarning",job="c",subject="s"}', value: 1 }
+          - { labels: '{alertname="FleetUnitHasOnlyCopy",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="FleetTimerOverdue",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="OutOfMemory",job="c",subject="s"}', value: 1 }
           - { labels: '{alertname="DiskAlmostFull",job="c",subject="s"}', value: 1 }

@@ -40,7 +40,7 @@ public sealed class WorkerSetupTests(ITestOutputHelper output)
 
         await dying.ShellAsync("ip link set host0 down");
         await first.UntilAsync("! etcdctl --strict cluster-health");
-        await RefuseAsync(first, "coreutil setup remove n2", "etcd would stop without n2 (10.0.0.2)");
+        await RefuseAsync(first, "coreutil setup remove n2", "etcd needs n2 (10.0.0.2)");
         await TimeAsync("removal of a member that has just fallen silent", () => first.ShellAsync("coreutil setup remove 10.0.0.3"));
         string said = "";
         await TimeAsync("removal of a worker", async () => said = await first.ShellAsync("coreutil setup remove n5"));

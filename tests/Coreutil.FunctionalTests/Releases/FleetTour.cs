@@ -204,6 +204,7 @@ internal static class FleetTour
         const string removal = "DELETE /fleet/v1/x-secrets/one";
         await tour.UntilAsync(async () => await tour.AskAsync("fleet", removal) is not null, $"fleetd refuses {removal}");
         await tour.AskAsync("fleet", removal, 409);
+        await tour.AskAsync("fleet", "POST /fleet/v1/x-certificates/a.test/retry", 409);
     }
 
     private static async Task VisitStatusAsync(Tour tour)

@@ -35,8 +35,10 @@ public sealed class RouteTests : IAsyncDisposable
 
         string record = $"etcdctl --endpoints {_site.Etcd} get /_coreos.com/fleet/x-certificates/unknown.test";
         await _site.UntilAsync($"{record} | grep -i 'attempts\":[2-9]'");
-        await _site.RunAsync("fleetctl secret rm acme-cert.unknown.test");
-        await _site.UntilAsync($"{record} | grep -i 'attempts\":1'");
+        string attempts = $"{record} | grep -io 'attempts\":[0-9]*'";
+        string before = (await _site.RunAsync(attempts)).Trim();
+        await _site.RunAsync("fleetctl retry-certificate unknown.test");
+        await _site.UntilAsync($"{attempts} | grep -vx '{before}'");
     }
 
     [Fact]

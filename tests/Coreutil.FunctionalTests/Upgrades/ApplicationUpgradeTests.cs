@@ -4,6 +4,7 @@ using Coreutil.FunctionalTests.Units;
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>docs/internals/data-model.md. The engine migrates what the earlier release has deployed, and there are two ways back.</summary>
+[NeedsEarlierRelease]
 public sealed class ApplicationUpgradeTests
 {
     private const string Runs = "systemctl show -p Id,InvocationID 'shop-*' 'pr-*' 'blog-*' 'pair-*' | sort; cat /root/migrations";

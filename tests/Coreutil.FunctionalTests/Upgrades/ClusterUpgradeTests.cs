@@ -4,6 +4,7 @@ using Coreutil.FunctionalTests.Units;
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>Three machines with systemd go from the last release to this tree, by the steps of docs/guides/upgrade.md.</summary>
+[NeedsEarlierRelease]
 public sealed class ClusterUpgradeTests
 {
     private const string Units = "coreutil fleetctl list-units --no-legend --full";

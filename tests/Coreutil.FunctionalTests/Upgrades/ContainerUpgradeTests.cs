@@ -1,6 +1,7 @@
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>A container from a shipped image goes through an upgrade and a deployment of the same files.</summary>
+[NeedsEarlierRelease]
 public sealed class ContainerUpgradeTests
 {
     private const string Deploy = "coreutil fleetctl deploy --wait 0s /root/web.container 2>&1";

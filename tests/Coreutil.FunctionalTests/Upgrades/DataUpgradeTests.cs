@@ -3,6 +3,7 @@ using Coreutil.FunctionalTests.Backups;
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>docs/reference/data.md. The data lies on a worker that keeps the earlier release while the member is upgraded.</summary>
+[NeedsEarlierRelease]
 public sealed class DataUpgradeTests
 {
     [Fact]

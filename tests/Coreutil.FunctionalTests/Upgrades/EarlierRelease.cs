@@ -54,6 +54,9 @@ internal static class EarlierRelease
     /// <summary>Prints nothing and succeeds if a process runs the installed program.</summary>
     public static string RunsInstalled(string processId) => $"cmp /usr/bin/coreutil /proc/{processId}/exe";
 
-    public static void SkipUnlessBuilt() =>
+    public static void SkipUnlessBuilt()
+    {
+        Assert.True(NeedsEarlierReleaseAttribute.IsOnCurrentTest, "mark this test with [NeedsEarlierRelease], or a pattern would skip it");
         Assert.SkipWhen(_files is null, "the earlier release is not built: test-system needs a clone that has its commit");
+    }
 }

@@ -1,6 +1,7 @@
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>fleetctl and fleetd each work with the other one of the last release.</summary>
+[NeedsEarlierRelease]
 public sealed class MixedRollbackTests
 {
     private const string Earlier = "/root/earlier/usr/bin/coreutil";

@@ -3,6 +3,7 @@ using Coreutil.FunctionalTests.Backups;
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>The last release reads what this tree stores (docs/reference/compatibility.md, "Releases in one cluster").</summary>
+[NeedsEarlierRelease]
 public sealed class MixedSiteTests
 {
     private const string Visit = "curl -s -o /dev/null -w '%{http_code}' -H Host:a.test 127.0.0.1/hostname";

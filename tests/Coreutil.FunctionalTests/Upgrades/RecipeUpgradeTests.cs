@@ -5,6 +5,7 @@ using static Coreutil.FunctionalTests.Failover.FailoverSite;
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>examples/postgres and examples/address as the last release has shipped and deployed them.</summary>
+[NeedsEarlierRelease]
 public sealed class RecipeUpgradeTests
 {
     private const string Runs = "systemctl show -p Id,InvocationID 'pg-db@*' 'feeds-web@*' 'address-*' 'floating-*' | sort";

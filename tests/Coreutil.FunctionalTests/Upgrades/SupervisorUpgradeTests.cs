@@ -3,6 +3,7 @@ using Coreutil.FunctionalTests.Units;
 namespace Coreutil.FunctionalTests.Upgrades;
 
 /// <summary>A running unitd and a running node go from an earlier release to this tree. Their units notice nothing.</summary>
+[NeedsEarlierRelease]
 public sealed class SupervisorUpgradeTests
 {
     private const string Unitctl = "coreutil unitctl";

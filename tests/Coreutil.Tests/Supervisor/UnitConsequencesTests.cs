@@ -114,6 +114,22 @@ public sealed class UnitConsequencesTests : IAsyncLifetime
         }
     }
 
+    // systemd-analyze verify of systemd 252: "Dependency OnFailure=a.service is dropped."
+    [Theory]
+    [InlineData("a.service", "OnFailure=a.service", 1, "failed/failed")]
+    [InlineData("a.service", "OnSuccess=%n", 0, "inactive/dead")]
+    [InlineData("a@1.service", "OnFailure=a@.service", 1, "failed/failed")]
+    public async Task A_unit_that_names_itself_does_not_start_after_its_own_end(string unit, string line, int status, string state)
+    {
+        _host.Write(unit, $"[Unit]\n{line}\n[Service]\nExecStart=/a\n");
+        await _host.DoAsync("start", unit);
+
+        await _host.ExitAsync("/a", status);
+
+        Assert.Equal(["/a"], _host.Children.TakeLog());
+        Assert.Equal(state, await _host.StatesAsync(unit));
+    }
+
     [Fact]
     public async Task Units_that_start_each_other_on_failure_end_at_their_start_limit()
     {

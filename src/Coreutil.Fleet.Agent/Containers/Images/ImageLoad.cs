@@ -17,13 +17,13 @@ public sealed class ImageLoad(string directory, IUploadSource uploads)
     public static string PartialTagOf(string tag) => $"{tag}-partial";
 
     /// <exception cref="FetchException">A layer cannot be had, or the engine refuses the image.</exception>
-    public async Task RunAsync(EngineClient client, PinnedImage image, CancellationToken cancel)
+    public async Task RunAsync(EngineClient client, PinnedImage image, string tag, CancellationToken cancel)
     {
         try
         {
-            if (!await TryLoadPartAsync(client, image, cancel))
+            if (!await TryLoadPartAsync(client, image, tag, cancel))
             {
-                await LoadAsync(client, image, image.OwnTag, leftOut: [], cancel);
+                await LoadAsync(client, image, tag, leftOut: [], cancel);
             }
         }
         catch (EngineException failure)
@@ -45,12 +45,12 @@ public sealed class ImageLoad(string directory, IUploadSource uploads)
     }
 
     /// <summary>Returns false if the engine needs the whole image, for example because it has just lost a layer.</summary>
-    private async Task<bool> TryLoadPartAsync(EngineClient client, PinnedImage image, CancellationToken cancel)
+    private async Task<bool> TryLoadPartAsync(EngineClient client, PinnedImage image, string tag, CancellationToken cancel)
     {
         try
         {
             string[] present = await FindPresentAsync(client, image, cancel);
-            return present.Length > 0 && await TryLoadWithoutAsync(client, image, present, cancel);
+            return present.Length > 0 && await TryLoadWithoutAsync(client, image, tag, present, cancel);
         }
         catch (EngineException failure) when (failure.InnerException is not FetchException)
         {
@@ -79,9 +79,10 @@ public sealed class ImageLoad(string directory, IUploadSource uploads)
     /// containerd's store keeps the tag of an image that lacks a layer. So the image gets its real tag only when it has proved to be
     /// whole, and a crash leaves nothing that a unit would use.
     /// </summary>
-    private async Task<bool> TryLoadWithoutAsync(EngineClient client, PinnedImage image, string[] present, CancellationToken cancel)
+    private async Task<bool> TryLoadWithoutAsync(
+        EngineClient client, PinnedImage image, string ownTag, string[] present, CancellationToken cancel)
     {
-        string tag = PartialTagOf(image.OwnTag);
+        string tag = PartialTagOf(ownTag);
         try
         {
             await LoadAsync(client, image, tag, present, cancel);
@@ -90,7 +91,7 @@ public sealed class ImageLoad(string directory, IUploadSource uploads)
                 return false;
             }
 
-            await client.RunAsync(["tag", tag, image.OwnTag], cancel);
+            await client.RunAsync(["tag", tag, ownTag], cancel);
             return true;
         }
         finally

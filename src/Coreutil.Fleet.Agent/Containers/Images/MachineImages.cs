@@ -4,6 +4,8 @@ using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleet.Registry;
+using Coreutil.Fleet.Registry.Records;
+using Coreutil.Fleet.Uploads;
 
 namespace Coreutil.Fleet.Containers.Images;
 
@@ -28,6 +30,9 @@ public sealed class MachineImages(
 
     public required ImageDamage Damage { get; init; }
 
+    /// <summary>Returns what all members keep of images and downloads.</summary>
+    public Func<CancellationToken, Task<OriginCopy[]>> ListCopies { get; init; } = _ => Task.FromResult<OriginCopy[]>([]);
+
     public MachineEngine Engine => engine;
 
     public EngineUses Uses => uses;
@@ -47,18 +52,34 @@ public sealed class MachineImages(
             await CreateNetworksAsync(client, [.. container.NamedNetworks], cancel);
         }
 
-        var facts = await Damage.ReadAsync(client, image.OwnTag, cancel);
-        if (facts is not { IsWhole: true })
-        {
-            facts = await GetAsync(client, image, needs.ImageLogin, cancel);
-        }
-
-        await Damage.ConfirmAsync(image.OwnTag, facts, cancel);
-        CheckProcessor(image.Name, facts);
+        var facts = await GetAsync(image, needs.ImageLogin, cancel);
         var questions = new TrialQuestions(container.CheckAsList is not null, container.IsOn("ReadOnly"));
         var provided = client.Engine == ContainerEngine.Docker ? await TryOutAsync(client, image, facts, questions, cancel) : new();
         uses.NoteProvided(image.OwnTag);
         return provided with { Volumes = facts.Volumes };
+    }
+
+    /// <summary>Returns null if the engine lacks the image. It chooses no engine for a machine that has never needed one.</summary>
+    public async Task<ImageFacts?> FindAsync(PinnedImage image, CancellationToken cancel)
+    {
+        var facts = engine.WasUsed && engine.Find() is { } client ? await Damage.ReadAsync(client, image.OwnTag, cancel) : null;
+        return facts is { IsWhole: true } ? facts : null;
+    }
+
+    /// <summary>Puts the image into the engine, unless it is there.</summary>
+    /// <exception cref="IOException">The image cannot be had, or does not fit this machine.</exception>
+    public async Task<ImageFacts> GetAsync(PinnedImage image, string? login, CancellationToken cancel)
+    {
+        var client = engine.Use();
+        var facts = await Damage.ReadAsync(client, image.OwnTag, cancel);
+        if (facts is not { IsWhole: true })
+        {
+            facts = await TransferOnceAsync(client, image, login, cancel);
+        }
+
+        await Damage.ConfirmAsync(image.OwnTag, facts, cancel);
+        CheckProcessor(image.Name, facts);
+        return facts;
     }
 
     /// <summary>Asks the registry what the name means now. The image stays, because a deployment usually follows.</summary>
@@ -121,7 +142,7 @@ public sealed class MachineImages(
         return result;
     }
 
-    private async Task<ImageFacts> GetAsync(EngineClient client, PinnedImage image, string? login, CancellationToken cancel)
+    private async Task<ImageFacts> TransferOnceAsync(EngineClient client, PinnedImage image, string? login, CancellationToken cancel)
     {
         using var turn = await TransfersOf(image.Name).TakeAsync(cancel);
         await Damage.ClearInterruptedAsync(client, image.OwnTag, () => TransferAsync(client, image, login, cancel), cancel);
@@ -139,18 +160,61 @@ public sealed class MachineImages(
     {
         if (!image.Uploads.IsEmpty)
         {
-            await load.RunAsync(client, image, cancel);
-            return await ImageFacts.ReadAsync(client, image.OwnTag, cancel)
-                ?? throw new EngineException($"{client.Engine} has not kept {image.Name}: see the engine's log");
+            return await LoadAsync(client, image, image.OwnTag, cancel);
         }
 
-        var (_, facts) = await PullAsync(client, image.Name, await ReadLoginAsync(login, cancel), cancel);
-        if (image.Name.Digest is null)
+        try
         {
-            await client.RunAsync(["tag", facts.Id, image.OwnTag], cancel);
+            var (_, facts) = await PullAsync(client, image.Name, await ReadLoginAsync(login, cancel), cancel);
+            if (image.Name.Digest is null)
+            {
+                await client.RunAsync(["tag", facts.Id, image.OwnTag], cancel);
+            }
+
+            return facts;
+        }
+        catch (IOException failure)
+        {
+            if (await TryLoadCopyAsync(client, image, failure, cancel) is not { } copied)
+            {
+                throw;
+            }
+
+            return copied;
+        }
+    }
+
+    /// <summary>
+    /// Returns null if no member has a copy. An engine forgets the digest of a loaded image, but units know it only by fleet's tag.
+    /// </summary>
+    private async Task<ImageFacts?> TryLoadCopyAsync(EngineClient client, PinnedImage image, IOException ofPull, CancellationToken cancel)
+    {
+        string key = Origin.KeyOf(image);
+        var listing = ListCopies(cancel);
+        var copies = await ExpectedFailure.TryAsync(listing) ? await listing : [];
+        string? reason = null;
+
+        // Members with different engines can have saved different files.
+        var usable = copies.Where(copy => copy.Origin == key && copy.Serves(MachineEngine.Processor));
+        foreach (var copy in usable.DistinctBy(copy => string.Concat(copy.Files)))
+        {
+            var loading = LoadAsync(client, image with { Uploads = [.. copy.Files] }, image.OwnTag, cancel);
+            if (await ExpectedFailure.TryAsync(loading, message => reason = message))
+            {
+                return await loading;
+            }
         }
 
-        return facts;
+        return reason is null
+            ? null
+            : throw new FetchException($"{ofPull.Message}. The members' copy has failed too: {reason}", isFinal: false, ofPull);
+    }
+
+    private async Task<ImageFacts> LoadAsync(EngineClient client, PinnedImage image, string tag, CancellationToken cancel)
+    {
+        await load.RunAsync(client, image, tag, cancel);
+        return await ImageFacts.ReadAsync(client, tag, cancel)
+            ?? throw new EngineException($"{client.Engine} has not kept {image.Name}: see the engine's log");
     }
 
     private async Task<(PinnedImage Image, ImageFacts Facts)> PullAsync(

@@ -31,6 +31,9 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
         Current,
     }
 
+    /// <summary>Tells each unit file that is or becomes stored, as the registry has it.</summary>
+    public event Action<string?>? UnitFileSeen;
+
     public async Task WatchAsync(CancellationToken cancel)
     {
         await foreach (var change in new KeyWatcher(keys, time).WatchAsync(paths.Units, cancel))
@@ -41,6 +44,11 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
                 KeyChange.Happened happened => happened.Events.Select(one => one.Node),
                 _ => [],
             };
+            foreach (var file in files)
+            {
+                UnitFileSeen?.Invoke(file.Value);
+            }
+
             if (files.SelectMany(file => FileUses.SumsIn(file.Value)).Any(sum => own.Store.FindLength(sum) is null))
             {
                 _lacking.TrySetResult();
@@ -125,7 +133,7 @@ internal sealed partial class FileCare(OwnFiles own, IKeysApi keys, RegistryKeys
             }
 
             var uses = await own.ReadUsesAsync(cancel);
-            string[] unused = [.. present.Except(uses.Current).Except(uses.Earlier)];
+            string[] unused = [.. present.Except(uses.Current).Except(uses.Earlier).Except(uses.Copies).Except(uses.EarlierCopies)];
             foreach (string sum in unused)
             {
                 own.Store.RemoveIfIdle(sum, uses.OfPreviews.Contains(sum) ? OwnFiles.Hold : Patience);

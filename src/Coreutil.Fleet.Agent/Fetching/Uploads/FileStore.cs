@@ -65,7 +65,21 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
     }
 
     /// <summary>Returns true if the file is here and has its checksum, and notes the use. A damaged file is removed.</summary>
-    public async Task<bool> TryUseAsync(string sum, CancellationToken cancel)
+    public Task<bool> TryUseAsync(string sum, CancellationToken cancel)
+    {
+        lock (_lock)
+        {
+            if (FindLength(sum) is not null)
+            {
+                _uses[sum] = time.GetTimestamp();
+            }
+        }
+
+        return CheckAsync(sum, cancel);
+    }
+
+    /// <summary>Like <see cref="TryUseAsync"/>, but the file may still give way to another one.</summary>
+    internal async Task<bool> CheckAsync(string sum, CancellationToken cancel)
     {
         lock (_lock)
         {
@@ -74,7 +88,6 @@ public sealed class FileStore(string stateDirectory, TimeProvider time)
                 return false;
             }
 
-            _uses[sum] = time.GetTimestamp();
             if (IsTrusted(sum))
             {
                 return true;

@@ -17,6 +17,7 @@ public sealed class MachineFiles : IDisposable
     private readonly RosterWatch? _roster;
     private readonly HttpClient _http;
     private readonly TimeProvider _time;
+    private readonly FileCare? _care;
 
     /// <param name="tls">The certificate of this machine.</param>
     /// <param name="ended">Cancelled when fleetd ends.</param>
@@ -35,7 +36,7 @@ public sealed class MachineFiles : IDisposable
             var store = new FileStore(config.StateDirectory, time) { Space = Space };
             Own = new(roster.Own.Address, store, config.UploadLimit, ListOthersAsync, stop => FileUses.ReadAsync(keys, paths, stop));
             Space.Add(store.Location, Own.ListSpareAsync);
-            var care = new FileCare(Own, keys, paths, time, log);
+            var care = _care = new FileCare(Own, keys, paths, time, log);
             Loops = [care.RunAsync, care.WatchAsync, care.WatchPreviewsAsync];
             Progress = care.Progress;
         }
@@ -58,6 +59,9 @@ public sealed class MachineFiles : IDisposable
 
     /// <summary>Null on a machine that keeps no uploads.</summary>
     public LoopProgress? Progress { get; }
+
+    /// <summary>Lets another loop of a member share the watch of the unit files. It must come before the loops run.</summary>
+    public void FollowUnitFiles(Action<string?> onUnitFile) => _care?.UnitFileSeen += onUnitFile;
 
     public void Dispose() => _http.Dispose();
 

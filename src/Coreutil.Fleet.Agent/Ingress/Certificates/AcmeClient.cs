@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
@@ -107,7 +108,15 @@ internal sealed class AcmeClient(AcmeTransport transport, AcmeAccount account, T
         }
 
         var challenge = ChallengeOf(authorization.Json) ?? throw new AcmeException("the CA offers no challenge http-01 for this host");
-        return $"{challenge["status"]}" == "pending" ? await PostOnceAsync($"{challenge["url"]}", [], cancel) : authorization;
+        try
+        {
+            return $"{challenge["status"]}" == "pending" ? await PostOnceAsync($"{challenge["url"]}", [], cancel) : authorization;
+        }
+        catch (AcmeException error) when (error.Status == (int)HttpStatusCode.Conflict)
+        {
+            // Let's Encrypt shows a challenge as pending while it validates it, and refuses a second request. The poll gets the result.
+            return authorization;
+        }
     }
 
     /// <summary>Reads the order first, so that it is finalized once. It has been ready, so "pending" is a stale answer.</summary>

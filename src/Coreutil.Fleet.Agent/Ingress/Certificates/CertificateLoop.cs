@@ -113,12 +113,18 @@ public sealed class CertificateLoop(
     private void StartDueCall(string host, CertificateRecord record, AcmeSource source, RegistrySnapshot snapshot, CancellationToken cancel)
     {
         string secret = CertificateRules.SecretOf(host);
-        if (record.Order is not null && !snapshot.Secrets.ContainsKey(secret))
+        bool isStored = snapshot.CurrentSecret(secret) is not null;
+        if (!isStored && record is { Issuer: not null, Expires: not null })
+        {
+            // The certificate is lost, which ends the pause once. The record still names it, so each ingress keeps what it has loaded.
+            _calls[host] = store.SwapAsync(host, record, record with { Begins = null, Expires = null, RetryAt = null }, cancel);
+        }
+        else if (record.Order is not null && !snapshot.Secrets.ContainsKey(secret))
         {
             // The operator has removed the secret with the order's private key, and so asks for a new order at once.
             _calls[host] = store.SwapAsync(host, record, record with { Order = null, RetryAt = null }, cancel);
         }
-        else if (CertificateRules.IsDue(record, isStored: snapshot.CurrentSecret(secret) is not null, source, time.GetUtcNow()))
+        else if (CertificateRules.IsDue(record, isStored, source, time.GetUtcNow()))
         {
             _calls[host] = new OrderAttempt(host, source, store, time, log).RunAsync(record, cancel);
         }

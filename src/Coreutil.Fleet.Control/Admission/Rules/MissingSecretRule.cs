@@ -1,5 +1,6 @@
 using Coreutil.Fleet.Admission.Proposals;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Uploads;
 using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Admission.Rules;
@@ -20,9 +21,18 @@ internal sealed class MissingSecretRule : IAdmissionRule
         // A template's login may have %i, so its instances are judged in its place.
         return
             from job in outcome.Changed
-            let logins = UnitName.IsTemplate(job.Name) ? [] : job.Application.Logins
+            let logins = UnitName.IsTemplate(job.Name) ? [] : ListNeededLogins(job.Application, outcome.Proposal)
             from secret in job.Application.RouteSecrets.Concat(logins)
             where outcome.Proposal.Before.CurrentSecret(secret) is null
             select new Violation(secret, $"{job.Name}: {SecretVersion.WhyMissing(secret)}", job.Name) { Weight = Weight.Always };
+    }
+
+    /// <summary>A rollback needs no login for an image or a download of which the members have a copy.</summary>
+    private static IEnumerable<string> ListNeededLogins(ApplicationSettings unit, Proposal proposal)
+    {
+        bool usesCopies = proposal.IsRollback && Origin.Of(unit).All(HasCopy);
+        return unit.Logins.Where(login => !usesCopies || login == unit.Backup?.Secret);
+
+        bool HasCopy(Origin origin) => proposal.Before.Copies.Values.Any(copy => copy.Origin == origin.Key && copy.Files is not []);
     }
 }

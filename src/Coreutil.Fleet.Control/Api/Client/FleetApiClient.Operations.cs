@@ -11,6 +11,8 @@ namespace Coreutil.Fleet.Api.Client;
 
 public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
 {
+    private const string NotOffered = "this fleetd does not offer the command: it is fleet 1.0, or an earlier coreutil";
+
     public IOperationsApi Operations => this;
 
     public ISecretsApi Secrets => this;
@@ -80,6 +82,17 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public Task<SecretEntry[]> RemoveSecretAsync(string name, CancellationToken cancel) =>
         CallAsync<SecretEntry[]>(HttpMethod.Delete, $"x-secrets/{Uri.EscapeDataString(name)}", null, cancel);
 
+    public async Task RetryCertificateAsync(string host, CancellationToken cancel)
+    {
+        using var reply = await SendAsync(HttpMethod.Post, $"x-certificates/{Uri.EscapeDataString(host)}/retry", null, cancel);
+        if (reply.StatusCode != HttpStatusCode.NoContent)
+        {
+            // This throws the reason of a refusal.
+            await ReadAnswerAsync<SecretEntry[]>(reply, cancel);
+            throw new FleetApiException(NotOffered);
+        }
+    }
+
     public Task<Availability?> ReadAvailabilityAsync(CancellationToken cancel) =>
         TryCallAsync<Availability>(HttpMethod.Get, "x-availability", null, cancel);
 
@@ -101,7 +114,7 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     private async Task<T> CallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)
         where T : class =>
         await TryCallAsync<T>(method, path, request, cancel)
-        ?? throw new FleetApiException("this fleetd does not offer the command: it is fleet 1.0, or an earlier coreutil");
+        ?? throw new FleetApiException(NotOffered);
 
     /// <summary>Returns null if this fleetd does not know the path.</summary>
     private async Task<T?> TryCallAsync<T>(HttpMethod method, string path, object? request, CancellationToken cancel)

@@ -66,6 +66,11 @@ internal sealed class DataRules(ClusterState state)
             return $"{job.Name} keeps no data of its own: name a unit with Backup=, and StateDirectory= or Volume=";
         }
 
+        if (request.Kind is DataRunKind.Restore or DataRunKind.Move && DataTwins.FindOwnership(job.Name, state) is { } ownership)
+        {
+            return $"{ownership}: name that unit, or give {job.Name} a directory or volume of its own";
+        }
+
         bool isAway = job.TargetMachine is { } machineId && DataView.Of(job, state).Any(view => view.IsAwayOn(machineId));
         return isAway ? $"{job.Name} is not on its current copy: choose one with {Hint.Of("data use", job.Name, "MACHINE")}" : null;
     }

@@ -241,9 +241,9 @@ internal sealed class DeploymentRunner(IRegistry registry, TimeProvider time, IL
             await registry.KeepRunsAsync(deployment.Number, unit, cancel);
         }
 
-        if (present is null && change.Runs is { } runs)
+        if (present is null)
         {
-            await registry.RestoreRunsAsync(unit, runs, cancel);
+            await registry.BeginRunsAsync(unit, change.Runs, cancel);
         }
 
         if (change.IsStopped)

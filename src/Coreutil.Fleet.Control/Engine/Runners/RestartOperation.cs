@@ -20,7 +20,7 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
     /// <summary>Returns a stop and a start for each instance, beginning with those that are unavailable.</summary>
     public static (ImmutableArray<OperationStep> Steps, string? Refusal) Plan(OperationRequest request, ClusterState state)
     {
-        if (Array.Find(request.Units, name => !state.Jobs.ContainsKey(name)) is { } unknown)
+        if (!request.OnlyServices && Array.Find(request.Units, name => !state.Jobs.ContainsKey(name)) is { } unknown)
         {
             return ([], $"Unit {unknown} not found");
         }
@@ -30,13 +30,13 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
         var steps = ImmutableArray.CreateBuilder<OperationStep>();
         foreach (string name in request.Units.Distinct().OrderBy(name => !down.Contains(name)))
         {
-            var job = state.Jobs[name];
-            if (request.OnlyServices && job is not { TargetState: TargetState.Launched, Requirements.IsOneTime: false })
+            if (FindSkip(request, name, state) is { } skip)
             {
-                steps.Add(OperationStep.Skip(name, "it is no longer a launched service"));
+                steps.Add(skip);
                 continue;
             }
 
+            var job = state.Jobs[name];
             if (job is { IsGlobal: true, TargetState: not TargetState.Launched })
             {
                 return ([], $"{name} is global and not launched: start it");
@@ -67,6 +67,13 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
             return Follow(step, own);
         }
 
+        // A deployment or a user may have changed the unit while the earlier ones had their turns.
+        if (FindSkip(_request, step.Unit, state) is { } skip)
+        {
+            var others = operation.Pending.RemoveAll(other => other.Unit == step.Unit);
+            return new OperationAction.Advance(operation with { Pending = [skip, .. others] });
+        }
+
         if (!state.Jobs.TryGetValue(step.Unit, out var job))
         {
             return Halt(ReasonCode.Conflict, $"somebody has destroyed {step.Unit} before it was launched");
@@ -85,6 +92,13 @@ internal sealed class RestartOperation(Operation operation, RegistrySnapshot sna
         return job.TargetState == TargetState.Launched
             ? Begin(step, job)
             : Halt(ReasonCode.Conflict, $"somebody has stopped {job.Name} before its restart");
+    }
+
+    /// <summary>The restart of a whole application runs no command again, and starts no unit that a user has stopped.</summary>
+    private static OperationStep? FindSkip(OperationRequest request, string unit, ClusterState state)
+    {
+        bool isService = state.Jobs.GetValueOrDefault(unit) is { TargetState: TargetState.Launched, Requirements.IsOneTime: false };
+        return request.OnlyServices && !isService ? OperationStep.Skip(unit, "it is no longer a launched service") : null;
     }
 
     private static string[] ActionsOf(Job job, string? machineId, ClusterState state)

@@ -1,8 +1,10 @@
+using System.Net;
 using System.Security.Cryptography;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Applications.Requests;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Ingress.Certificates;
+using Coreutil.Fleet.Ingress.Routing;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
@@ -96,10 +98,44 @@ public sealed class RegistrySecrets(
         {
             FleetApiException.ThrowIfRefused(WhyNeeded(name, snapshot), ErrorCode.SecretInUse);
             var needs = snapshot.Secrets.ContainsKey(name) ? Claims.OfSecrets([name], isRemoval: true) : Reservation.None;
-            string? host = CertificateRules.FindFailedHost(name, snapshot);
-            return new(new($"the removal of the secret {name}", needs) { HaltsPreviews = true }, limit => RegistryCall.RunAsync(
-                host is null ? registry.RemoveSecretAsync(name, limit) : registry.RemoveCertificateRecordAsync(host, limit)));
+            var intent = new Intent($"the removal of the secret {name}", needs) { HaltsPreviews = true };
+            return new(intent, limit => RegistryCall.RunAsync(registry.RemoveSecretAsync(name, limit)));
         }
+    }
+
+    public async Task RetryCertificateAsync(string host, CancellationToken cancel)
+    {
+        var snapshot = await read(cancel);
+        var hosts = new RoutingTable(snapshot).FindSecureHosts();
+        string? unknown = hosts.ContainsKey(host) ? null : $"no route with https has the host {host}: see 'fleetctl status'";
+        FleetApiException.ThrowIfRefused(unknown, ErrorCode.NotFound);
+        FleetApiException.ThrowIfRefused(WhyNoRetry(host, ownSecret: hosts[host], snapshot), ErrorCode.Invalid);
+        await RegistryCall.RunAsync(() => registry.ChangeCertificateAsync(host, EndPause, cancel));
+
+        // An order may have succeeded just now.
+        CertificateRecord EndPause(CertificateRecord record) =>
+            record.Error is null ? record : CertificateRules.EndPause(record, time.GetUtcNow());
+    }
+
+    private static string? WhyNoRetry(string host, string? ownSecret, RegistrySnapshot snapshot)
+    {
+        if (ownSecret is not null)
+        {
+            return $"{host} has RouteCertificate=, so fleet orders nothing for it: run {Hint.Of("secret set", ownSecret, "FILE")}";
+        }
+
+        if (IPAddress.IsValid(host))
+        {
+            return "fleet orders no certificate for an IP address: give the route a host name";
+        }
+
+        if (!snapshot.Machines.Values.Any(machine => machine.Ingress?.HasAcme == true))
+        {
+            return "no running ingress orders certificates: start one with --acme-email";
+        }
+
+        bool hasFailed = snapshot.Certificates.GetValueOrDefault(host)?.Error is not null;
+        return hasFailed ? null : $"no order for {host} has failed, so there is nothing to retry: see 'fleetctl status'";
     }
 
     private static SecretVersion[] FindFirst(SecretVersion[] versions, RegistrySnapshot snapshot) =>

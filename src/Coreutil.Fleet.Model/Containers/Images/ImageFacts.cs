@@ -12,6 +12,9 @@ public sealed record ImageFacts(string Id, string Architecture, DateTimeOffset T
     /// <summary>The digests of the uncompressed layers, from the bottom.</summary>
     public string[] Layers { get; init; } = [];
 
+    /// <summary>About the bytes of its saved layers.</summary>
+    public long Size { get; init; }
+
     /// <summary>The directory of its top layer. Null in containerd's store.</summary>
     public string? Directory { get; init; }
 
@@ -49,6 +52,7 @@ public sealed record ImageFacts(string Id, string Architecture, DateTimeOffset T
         [.. Find(Find(image, "Config"), "Volumes")?.EnumerateObject().Select(volume => volume.Name) ?? []])
     {
         Layers = [.. Find(Find(image, "RootFS"), "Layers")?.EnumerateArray().Select(layer => $"{layer}") ?? []],
+        Size = Find(image, "Size")?.GetInt64() ?? 0,
         Directory = Find(Find(Find(image, "GraphDriver"), "Data"), "UpperDir")?.GetString(),
     };
 

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Coreutil.Fleet.Jobs.Routes;
-using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Proxy.Ingress;
 
@@ -16,10 +15,9 @@ public static class CertificateRules
 
     public static string SecretOf(string host) => $"acme-cert.{host}";
 
-    /// <summary>Returns the host for which a failed order has left only a pause in place of this secret, or null.</summary>
-    public static string? FindFailedHost(string secret, RegistrySnapshot snapshot) => snapshot.Secrets.ContainsKey(secret)
-        ? null
-        : snapshot.Certificates.FirstOrDefault(host => SecretOf(host.Key) == secret && host.Value.Error is not null).Key;
+    /// <summary>Makes the next attempt due. The attempts stay counted, so a further failure brings the long pause back.</summary>
+    public static CertificateRecord EndPause(CertificateRecord record, DateTimeOffset now) =>
+        record with { RetryAt = null, RenewAt = record.RenewAt > now ? now : record.RenewAt };
 
     /// <param name="isStored">False if the record's secret is gone, which is how an operator asks for a new key.</param>
     public static bool IsDue(CertificateRecord record, bool isStored, AcmeSource source, DateTimeOffset now)

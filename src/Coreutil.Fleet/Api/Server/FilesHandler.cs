@@ -120,7 +120,6 @@ internal sealed class FilesHandler(IFilesApi cluster, IFileHolder? own, Func<Tas
             return "this member cannot read from etcd which units the worker has";
         }
 
-        var items = MachineNeeds.Of(worker.Id, snapshot).SelectMany(needs => needs.Uploads);
-        return items.Any(item => item.Sha256 == sum) ? null : "a worker gets only the files of its own units";
+        return MachineNeeds.FilesOf(worker.Id, snapshot).Contains(sum) ? null : "a worker gets only the files of its own units";
     }
 }

@@ -18,12 +18,13 @@ namespace Coreutil.Fleet.Api.Server;
 /// </summary>
 internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task<bool>> isAvailable, ILogger log)
 {
+    /// <summary>The words of upstream fleet, which scripts know.</summary>
+    public const string NoStore = "fleet server unable to communicate with etcd";
+
     private readonly Turns _planners = new();
     private readonly Turns _readOnlyPlanners = new();
 
-    public Func<bool> IsStoreFull { get; init; } = () => false;
-
-    /// <summary>Returns why the rule of two releases keeps this machine from registering, or null.</summary>
+    /// <summary>Returns what keeps this machine from registering although etcd answers, or null.</summary>
     public Func<string?> FindObstacle { get; init; } = () => null;
 
     public EngineSettings Engine { get; init; } = new();
@@ -103,9 +104,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
                 await parts.Exec.AnswerOwnAsync(http, name, action);
                 break;
             default:
-                string cause = IsStoreFull() ? ": etcd is full (alarm NOSPACE), so compact and defragment it, and disarm the alarm" : "";
-                string text = FindObstacle() ?? $"fleet server unable to communicate with etcd{cause}";
-                await ApiReply.RefuseAsync(http, StatusCodes.Status503ServiceUnavailable, text);
+                await ApiReply.RefuseAsync(http, StatusCodes.Status503ServiceUnavailable, FindObstacle() ?? NoStore);
                 break;
         }
 
@@ -165,6 +164,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-availability"] => PlanAsync(http, () => parts.Placement.ListUnavailableAsync(http)),
             ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]
                 words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
+            ["x-certificates", { Length: > 0 }, "retry"] words => AnswerOperationAsync(http, words),
             ["x-given", var name, var id] => parts.Given.AnswerAsync(http, new(name, id)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),

@@ -73,6 +73,7 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("POST", ["x-secrets", var name]) =>
                     await WithBodyAsync(http, json.SecretValue, (value, stop) => Recorded().StoreSecretAsync(name, value, stop)),
                 ("DELETE", ["x-secrets", var name]) => await Recorded().RemoveSecretAsync(name, cancel),
+                ("POST", ["x-certificates", var host, "retry"]) => await WithoutAnswerAsync(Recorded().RetryCertificateAsync(host, cancel)),
                 ("PUT", ["x-alerts"]) => await WithBodyAsync(http, json.AlertRequest, (request, _) => EnableAlertsAsync(http, request)),
                 ("DELETE", ["x-alerts"]) => await DisableAlertsAsync(http),
                 _ => new Refusal(

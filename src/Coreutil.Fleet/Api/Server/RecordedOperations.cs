@@ -181,6 +181,12 @@ internal sealed class RecordedOperations(
         return others;
     }
 
+    public async Task RetryCertificateAsync(string host, CancellationToken cancel)
+    {
+        await secrets.RetryCertificateAsync(host, cancel);
+        caller.Record($"retry-certificate {host}");
+    }
+
     public async Task<DataChoiceResult> UseDataAsync(DataChoice choice, CancellationToken cancel)
     {
         var result = await data.UseDataAsync(choice, cancel);

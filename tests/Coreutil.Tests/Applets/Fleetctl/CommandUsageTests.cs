@@ -17,6 +17,7 @@ public sealed class CommandUsageTests
     [InlineData("run a b", 2, "Give one service")]
     [InlineData("run a.timer", 2, "Give one service")]
     [InlineData("run a@", 2, "Give one service")]
+    [InlineData("retry-certificate", 2, "One host")]
     [InlineData("mark-done a b", 2, "One job")]
     [InlineData("logs", 2, "No units given")]
     [InlineData("exec web", 2, "then a command")]

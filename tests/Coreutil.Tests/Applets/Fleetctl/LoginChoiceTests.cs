@@ -78,6 +78,22 @@ public sealed class LoginChoiceTests : IDisposable
         Assert.Contains($"StrictHostKeyChecking={passed}", settings.CommandOnBastion("true"));
     }
 
+    [Theory]
+    [InlineData("localforward 8080 [localhost]:80", true)]
+    [InlineData("remoteforward 8080 [localhost]:80", true)]
+    [InlineData("dynamicforward 1080", true)]
+    [InlineData("", false)]
+    public async Task The_ports_of_the_configuration_are_not_forwarded(string line, bool isCleared)
+    {
+        const string Clear = "ClearAllForwardings=yes";
+        _configs["web1"] += $"\n{line}";
+
+        var settings = await Choice.CompleteAsync(new() { Tunnel = "web1" }, Cancel);
+
+        Assert.Equal(isCleared, settings.SocketThroughTunnel("/run/fleet.sock").Contains(Clear));
+        Assert.DoesNotContain(Clear, settings.PortThroughTunnel(4001, "127.0.0.1:2379"));
+    }
+
     [Fact]
     public async Task A_twin_gets_the_private_key_of_the_tunnel()
     {

@@ -1,3 +1,4 @@
+using Coreutil.Fleetctl.Setup;
 using Coreutil.Fleetctl.Ssh;
 
 namespace Coreutil.Tests.Applets.Fleetctl;
@@ -53,6 +54,19 @@ public sealed class SshSettingsTests
 
         Assert.Contains("-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no", words, StringComparison.Ordinal);
         Assert.EndsWith("-t -p 22 -- 10.0.0.1", words, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("kex_exchange_identification: read: Connection reset by peer", true)]
+    [InlineData("Connection closed by 192.0.2.7 port 22", true)]
+    [InlineData("ssh: connect to host web1 port 22: Connection timed out", false)]
+    public void A_dropped_connection_is_explained_with_the_penalties_of_sshd(string said, bool isNamed)
+    {
+        var settings = _settings with { Tunnel = "web1" };
+
+        string[] errors = [RootShell.Explain(settings, 255, said), TunnelProcess.Explain(settings, "/run/fleet.sock", 255, said)];
+
+        Assert.All(errors, error => Assert.Equal(isNamed, error.Contains("PerSourcePenalties", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -139,6 +139,8 @@ public sealed class UnitKeyRulesTests : IDisposable
 
         public bool HasJoined => true;
 
+        public bool HasLeader => true;
+
         public string MemberId => "";
 
         public bool IsRemoved(string memberId) => false;

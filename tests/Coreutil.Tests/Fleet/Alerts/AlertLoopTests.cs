@@ -116,7 +116,7 @@ public sealed partial class AlertLoopTests : IDisposable
         _fleet.Pass(30);
 
         Assert.Equal([$"firing {Failed}", Outage], _receiver.Entries.Order());
-        AssertOneMessageAMinute();
+        AssertPauses(seconds: 10);
     }
 
     [Theory]
@@ -140,7 +140,7 @@ public sealed partial class AlertLoopTests : IDisposable
         _fleet.Pass(85);
 
         Assert.Contains(Outage, _receiver.Entries);
-        AssertOneMessageAMinute();
+        AssertPauses(seconds: 10);
 
         bool IsDue() => Leader.Fleetd!.Registry.MachinesDue([home.Id], TimeSpan.FromSeconds(30)).Count > 0;
     }
@@ -241,7 +241,7 @@ public sealed partial class AlertLoopTests : IDisposable
         Assert.NotEqual(0, _receiver.Heartbeats);
         Assert.NotEqual(0, _log.Count(reason));
         Assert.DoesNotMatch(@"hush|\.invalid", shown + string.Concat(_log.Lines));
-        AssertOneMessageAMinute();
+        AssertPauses(seconds: 60);
         Assert.DoesNotMatch("AlertsNotDelivered|FleetUnitFailed", _fleet.Fleetctl("alerts").Text);
     }
 
@@ -390,6 +390,6 @@ public sealed partial class AlertLoopTests : IDisposable
         return text;
     }
 
-    private void AssertOneMessageAMinute() =>
-        Assert.All(_receiver.Attempts.Zip(_receiver.Attempts.Skip(1)), pair => Assert.True((pair.Second - pair.First).TotalSeconds >= 60));
+    private void AssertPauses(int seconds) => Assert.All(
+        _receiver.Attempts.Zip(_receiver.Attempts.Skip(1)), pair => Assert.True((pair.Second - pair.First).TotalSeconds >= seconds));
 }

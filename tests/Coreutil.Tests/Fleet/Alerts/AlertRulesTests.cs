@@ -84,6 +84,18 @@ public sealed partial class AlertRulesTests
         Assert.Equal(expected, Find());
     }
 
+    [Theory]
+    [InlineData(true, "fleetctl retry-certificate a.test")]
+    [InlineData(false, "fleetctl status")]
+    public void The_alert_of_a_paused_order_names_the_retry(bool isPausing, string next)
+    {
+        Put(Fleets.Job("web.service", "m1", demands: ["Port=80", "Route=https://a.test"]), _running, "10.0.0.1:80");
+        var record = new CertificateRecord { Expires = _now.AddDays(20), Error = "refused", RetryAt = isPausing ? _now : null };
+        _snapshot = _snapshot with { Certificates = _snapshot.Certificates.Add("a.test", record) };
+
+        Assert.Equal(("CertificateFails a.test", next), (Find(), _known[0].Next));
+    }
+
     [Fact]
     public void Only_recent_restarts_count_and_a_new_leader_does_not_end_their_alert_early()
     {
@@ -159,6 +171,10 @@ public sealed partial class AlertRulesTests
         Assert.Equal($"{expected}, EtcdMembersUnknown", Find(EtcdHealth.Unknown("refused")));
         Assert.Equal("", Find(EtcdHealth.Of([new("1", "", "h1", "", MemberRow.Healthy, "")])));
     }
+
+    [Fact]
+    public void A_member_that_has_diverged_has_its_own_alert() => Assert.Equal(
+        "EtcdMemberDiverged 1", Find(EtcdHealth.Of([new("1", "", "h1", "", MemberRow.Unhealthy, "stopped") { Codes = "diverged" }])));
 
     [Fact]
     public void A_halted_operation_counts_unless_a_user_has_aborted_repeated_or_mended_it()

@@ -85,9 +85,60 @@ public sealed class AlertTrackerTests
     }
 
     [Fact]
+    public void A_new_alert_follows_after_ten_seconds_and_an_end_after_a_minute()
+    {
+        Deliver(Look(0, "a"));
+
+        Assert.Empty(Look(9, "a", "b"));
+        Assert.Equal("b", Assert.Single(Deliver(Look(1, "a", "b"))).Alert.Subject);
+        Assert.Empty((FiredAlert[])[.. Look(1, "b"), .. Look(58, "b")]);
+        Assert.True(Assert.Single(Look(1, "b")).HasEnded);
+    }
+
+    [Fact]
+    public void A_storm_of_new_alerts_gets_five_early_messages_in_ten_minutes()
+    {
+        List<DateTimeOffset> sent = [];
+        for (int pass = 0; pass < 600; pass++)
+        {
+            if (Look(2, $"run{pass}") is [_, ..] message)
+            {
+                Deliver(message);
+                sent.Add(_now);
+            }
+        }
+
+        var pauses = sent.Zip(sent.Skip(1), (one, next) => (next - one).TotalSeconds).ToArray();
+        Assert.Equal([10, 10, 10, 10, 10, 60], pauses[..6]);
+        Assert.Equal(10, pauses.Count(pause => pause < 60));
+    }
+
+    [Fact]
+    public void A_receiver_that_fails_gets_no_early_message()
+    {
+        _tracker.OnSent(Look(0, "a"), "refused", _now);
+        _tracker.OnAttempt(_now);
+
+        Assert.Empty(Look(59, "a", "b"));
+    }
+
+    [Theory]
+    [InlineData(3, 10, 1)]
+    [InlineData(4, 10, 0)]
+    [InlineData(4, 60, 1)]
+    public void A_message_is_held_back_only_if_no_early_one_could_follow(int spent, int seconds, int entries)
+    {
+        SpendEarlyMessages(spent);
+        Look(seconds, "a");
+
+        Assert.Equal(entries, _tracker.FindMessage(_now, isMachineSilent: true).Length);
+    }
+
+    [Fact]
     public void A_silent_machine_holds_a_message_back_for_at_most_90_seconds()
     {
-        Look(0, "a");
+        SpendEarlyMessages(5);
+        Look(60, "a");
 
         Assert.Empty(_tracker.FindMessage(_now.AddSeconds(90), isMachineSilent: true));
         Assert.Single(_tracker.FindMessage(_now.AddSeconds(91), isMachineSilent: true));
@@ -96,6 +147,8 @@ public sealed class AlertTrackerTests
     [Fact]
     public void A_failing_route_comes_first_and_waits_for_nothing()
     {
+        SpendEarlyMessages(5);
+        _now = _now.AddMinutes(1);
         Fault[] faults = [AlertKind.UnitRestartsOften.Of("a", "", ""), AlertKind.RouteFails.Of("a.test", "", "") with { Delay = default }];
         _tracker.Observe(faults, new("pager", default), _now);
 
@@ -177,7 +230,7 @@ public sealed class AlertTrackerTests
         _tracker.Observe([], new("other", default), _now);
 
         Assert.True(_tracker.ToLedger(_now) is { DeliveryError: null, HeartbeatError: null });
-        Assert.Empty(_tracker.FindMessage(_now.AddSeconds(59)));
+        Assert.Empty(_tracker.FindMessage(_now.AddSeconds(9)));
     }
 
     [Fact]
@@ -205,11 +258,21 @@ public sealed class AlertTrackerTests
     {
         Deliver(Look(0, "a"));
         Look(3600, "a");
+        SpendEarlyMessages(5);
+        Look(60, "a");
         AlertKind[] kinds = [AlertKind.DeploymentHalted, AlertKind.UnitFailed, isRoute ? AlertKind.RouteDown : AlertKind.MachineLost];
 
         _tracker.Observe([.. kinds.Select(kind => kind.Of("b", "", ""))], _tracker.Setting, _now);
 
         Assert.Equal(entries, _tracker.FindMessage(_now).Length);
+    }
+
+    private void SpendEarlyMessages(int count)
+    {
+        for (int message = 0; message <= count; message++)
+        {
+            _tracker.OnAttempt(_now);
+        }
     }
 
     private FiredAlert[] Look(int seconds, params string[] subjects)

@@ -21,6 +21,16 @@ public sealed class WithoutQuorumTests
         Assert.Equal("shop-db.service", Assert.Single(local.Select("db", "shop", machine)).Name);
     }
 
+    [Theory]
+    [InlineData(MemberRow.Healthy, "fleetd is not ready")]
+    [InlineData(MemberRow.Unhealthy, "fleetd cannot use etcd")]
+    public void A_healthy_etcd_is_not_blamed(string state, string notice)
+    {
+        var local = new WithoutQuorum(new("c0ffee", "node", EtcdHealth.Of([new("1", "", "h1", "", state, "")]), []), new("refused"));
+
+        Assert.StartsWith(notice, local.Notice, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_command_needs_one_service_and_takes_a_running_instance()
     {

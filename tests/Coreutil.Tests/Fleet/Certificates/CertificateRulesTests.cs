@@ -74,17 +74,12 @@ public sealed class CertificateRulesTests
         Assert.Equal((_now.AddDays(day), error), (next.RenewAt, next.Error));
     }
 
-    [Theory]
-    [InlineData("other", "refused", "a.test")]
-    [InlineData("other", null, null)]
-    [InlineData("acme-cert.a.test", "refused", null)]
-    public void A_record_stands_for_its_secret_only_after_a_failure_that_left_none(string stored, string? error, string? host)
+    [Fact]
+    public void The_end_of_a_pause_makes_an_order_due_although_the_renewal_is_not()
     {
-        var cluster = new SketchedCluster();
-        cluster.SetSecret(stored, "1");
-        var snapshot = cluster.Registry with { Certificates = cluster.Registry.Certificates.Add("a.test", new() { Error = error }) };
+        var failed = CertificateRules.BeginOrder(_valid, _source, _now) with { Error = "refused" };
 
-        Assert.Equal(host, CertificateRules.FindFailedHost("acme-cert.a.test", snapshot));
+        Assert.True(CertificateRules.IsDue(CertificateRules.EndPause(failed, _now), isStored: true, _source, _now));
     }
 
     [Fact]

@@ -80,6 +80,12 @@ internal sealed class FakeCa(TimeProvider time)
             return "";
         }
 
+        // A conflict means that an earlier request has begun the work.
+        if (fault.Status == StatusCodes.Status409Conflict && step == "challenge")
+        {
+            Answer(http, step, path[^1], payload);
+        }
+
         http.Response.StatusCode = fault.Status;
         http.Response.Headers.RetryAfter = fault.RetryAfter?.ToString(CultureInfo.InvariantCulture);
         return $$"""{"type":"urn:ietf:params:acme:error:{{fault.Problem}}","detail":"planted"}""";

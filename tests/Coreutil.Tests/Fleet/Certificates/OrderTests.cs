@@ -236,10 +236,19 @@ public sealed class OrderTests : IAsyncDisposable
         await _bench.UntilFailedAsync(seconds: 10);
 
         Assert.Matches(@"^dns: no address \(next attempt", Assert.Single(RouteRows.Of(_bench.Registry.Snapshot)).Error);
-        Assert.Equal(Host, CertificateRules.FindFailedHost(Secret, _bench.Registry.Snapshot));
-        Assert.Null(CertificateRules.FindFailedHost("other", _bench.Registry.Snapshot));
         Ca.FailsValidation = false;
         await _bench.UntilIssuedAsync(seconds: 130);
+    }
+
+    [Fact]
+    public async Task A_challenge_that_the_CA_is_validating_already_is_awaited()
+    {
+        await _bench.StartAsync();
+        Ca.Fail("challenge", 409, "conflict", times: 1);
+
+        await _bench.UntilIssuedAsync();
+
+        Assert.Equal((1, 1), (Ca.Count("new"), Ca.Count("challenge")));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Net.Sockets;
 using Coreutil.Core.Tasks;
 using Coreutil.Fleet.Api.Server;
 using Coreutil.Fleet.Containers;
@@ -92,6 +93,36 @@ public sealed class DockerContainersTests : IAsyncDisposable
             await StartDockerAsync();
             await _time.PassAsync(TimeSpan.FromSeconds(2));
         }
+    }
+
+    [Fact]
+    public async Task An_engine_hangs_only_if_a_unit_needs_it_and_it_takes_connections_without_answering()
+    {
+        using var containers = new DockerContainers(EngineSocket.OfDocker(Address), _time, _log);
+        containers.Follow(_app);
+        Assert.False(await containers.IsHungAsync(_stop.Token));
+
+        using (var silent = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
+        {
+            silent.Bind(new UnixDomainSocketEndPoint(Address.LocalPath));
+            silent.Listen(backlog: 1);
+
+            // The later attempts find the socket's queue full.
+            for (int attempt = 0; attempt < 5; attempt++)
+            {
+                var asking = containers.IsHungAsync(_stop.Token);
+                await Task.WhenAny(asking, Task.Delay(50, _stop.Token));
+                _time.Advance(TimeSpan.FromSeconds(5));
+                Assert.True(await asking);
+            }
+
+            containers.Follow([]);
+            Assert.False(await containers.IsHungAsync(_stop.Token));
+        }
+
+        await StartDockerAsync();
+        containers.Follow(_app);
+        Assert.False(await containers.IsHungAsync(_stop.Token));
     }
 
     [Fact]

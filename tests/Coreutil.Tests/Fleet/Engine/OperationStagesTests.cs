@@ -148,6 +148,26 @@ public sealed class OperationStagesTests
     }
 
     [Theory]
+    [InlineData(TargetState.Loaded, "")]
+    [InlineData(TargetState.Launched, "Once=true")]
+    [InlineData(null, "")]
+    public void The_restart_of_an_application_skips_what_stops_being_a_service_before_its_turn(TargetState? target, string more)
+    {
+        _fleet.Add("web@1", Text("web"), on: "m1");
+        _fleet.Add("web@2", Text("web"), on: "m2");
+        var restart = Plan(_restart with { Units = ["web@1.service", "web@2.service"], OnlyServices = true });
+
+        _fleet.Destroy("web@1");
+        if (target is { } wanted)
+        {
+            _fleet.Add("web@1", Text("web", more), on: "m1", wanted);
+        }
+
+        var steps = Advance(restart).Pending.Select(step => $"{step.Action} {step.Unit}");
+        Assert.Equal(["skip web@1.service", "stop web@2.service", "start web@2.service"], steps);
+    }
+
+    [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 300)]
     public void A_restart_waits_for_a_failed_sibling_unless_it_is_immediate(bool isImmediate, int timeout)

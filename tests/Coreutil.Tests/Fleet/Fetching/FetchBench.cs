@@ -15,11 +15,12 @@ internal sealed class FetchBench : IDisposable
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ConcurrentDictionary<string, Func<Stream, Task>> _answers = new();
 
-    public FetchBench(ulong limit = 1_000_000, DiskSpace? space = null)
+    public FetchBench(ulong limit = 1_000_000, DiskSpace? space = null, IUploadSource? uploads = null)
     {
         Cache = new FetchCache(CacheDirectory, limit, Time)
         {
             Space = space ?? new(),
+            CopyUpload = uploads is null ? null : uploads.DownloadAsync,
             ReadSecret = (_, _) => Task.FromResult(Secret is null ? null : Encoding.UTF8.GetBytes(Secret)),
         };
         _listener.Start();

@@ -3,6 +3,7 @@ using Coreutil.Fleet.Containers;
 using Coreutil.Fleet.Containers.Images;
 using Coreutil.Fleet.Fetching;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Registry.Records;
 
 namespace Coreutil.Tests.Fleet.Images;
 
@@ -32,14 +33,17 @@ internal sealed class FakeEngine : IUploadSource, IDisposable
         esac
         """;
 
-    public FakeEngine(ContainerEngine engine = ContainerEngine.Docker)
+    /// <param name="uploads">Null: each upload is an empty JSON object.</param>
+    public FakeEngine(ContainerEngine engine = ContainerEngine.Docker, IUploadSource? uploads = null)
     {
         Array.ForEach(["calls", "tags", "answers", "login"], name => File.WriteAllText($"{Root}/{name}", ""));
         Describe();
         Client = new(engine, ["/bin/sh", "-c", _script, Root]);
         var choice = new MachineEngine(new() { StateDirectory = Root, ContainerEngine = $"{engine}" }) { LocateProgram = _ => Client };
-        Images = new(choice, new($"{Root}/layers", this), new(Time), $"{Root}/logins", (_, _) => Task.FromResult(ReadSecret()))
+        var load = new ImageLoad($"{Root}/layers", uploads ?? this);
+        Images = new(choice, load, new(Time), $"{Root}/logins", (_, _) => Task.FromResult(ReadSecret()))
         {
+            ListCopies = _ => Task.FromResult(Copies),
             MachineId = "m1",
             Volumes = new(Root),
             Damage = new($"{Root}/loads", "boot-1"),
@@ -53,6 +57,8 @@ internal sealed class FakeEngine : IUploadSource, IDisposable
     public EngineClient Client { get; }
 
     public MachineImages Images { get; }
+
+    public OriginCopy[] Copies { get; set; } = [];
 
     /// <summary>The value of every secret.</summary>
     public string? Secret { get; set; }

@@ -97,6 +97,6 @@ public sealed class ImageLoadTests : IUploadSource, IDisposable
             esac
             """;
         var client = new EngineClient(ContainerEngine.Docker, ["sh", "-c", engine]);
-        return new ImageLoad(_directory, this).RunAsync(client, _image, TestContext.Current.CancellationToken);
+        return new ImageLoad(_directory, this).RunAsync(client, _image, _image.OwnTag, TestContext.Current.CancellationToken);
     }
 }

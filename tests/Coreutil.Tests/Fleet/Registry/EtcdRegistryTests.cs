@@ -50,6 +50,39 @@ public sealed class EtcdRegistryTests : IAsyncLifetime
         Assert.Null(_keys["/_coreos.com/fleet/job/a.service/x-runs"]);
     }
 
+    [Theory]
+    [InlineData(false, null, null)]
+    [InlineData(false, "pruned", "pruned")]
+    [InlineData(true, null, "found")]
+    [InlineData(true, "pruned", "found")]
+    public async Task Only_a_record_of_runs_without_its_unit_gives_way(bool hasUnit, string? given, string? expected)
+    {
+        const string Key = "/_coreos.com/fleet/job/a.service/x-runs";
+        await _registry.CreateJobAsync(hasUnit ? "a.service" : "b.service", _unit, TargetState.Launched, CancellationToken.None);
+        await LeaveRunsAsync(Key);
+
+        await _registry.BeginRunsAsync("a.service", given, CancellationToken.None);
+
+        Assert.Equal(expected, _keys[Key]);
+    }
+
+    [Fact]
+    public async Task A_new_instance_inherits_no_record_of_runs()
+    {
+        const string Key = "/_coreos.com/fleet/job/a@1.service/x-runs";
+        await LeaveRunsAsync(Key);
+
+        await _registry.ChangeFileAsync("a@1.service", present: null, _unit, CancellationToken.None);
+
+        Assert.Null(_keys[Key]);
+    }
+
+    private async Task LeaveRunsAsync(string key)
+    {
+        var written = await _keys.SetAsync(key, "found", new(), CancellationToken.None);
+        Assert.True(await _mirror.WaitForIndexAsync(written.Node.ModifiedIndex, _ttl, CancellationToken.None));
+    }
+
     [Fact]
     public async Task A_job_has_the_upstream_format()
     {

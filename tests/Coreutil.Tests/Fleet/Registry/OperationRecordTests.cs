@@ -67,9 +67,10 @@ public sealed class OperationRecordTests
     [Fact]
     public async Task A_rollback_does_not_replace_a_later_run_of_a_job()
     {
+        await Writer.CreateJobAsync("a.service", new(new string('a', 40), "[Service]\n"), TargetState.Launched, Cancel);
         await _fleet.Store.SetAsync(_fleet.Paths.Runs("a.service"), "later", new(), Cancel);
 
-        await Writer.RestoreRunsAsync("a.service", "pruned", Cancel);
+        await Writer.BeginRunsAsync("a.service", "pruned", Cancel);
 
         Assert.Equal("later", _fleet.Store[_fleet.Paths.Runs("a.service")]);
     }

@@ -18,11 +18,12 @@ public sealed class StallWatchTests : IDisposable
     private readonly MachineTrials _trials;
     private readonly StallWatch _watch;
     private bool _hasStore = true;
+    private bool _isEngineHung;
 
     public StallWatchTests()
     {
         _manager = new(_time);
-        _trials = new(_directory, _manager, _time);
+        _trials = new(_directory, _manager, _time) { IsEngineHungAsync = _ => Task.FromResult(_isEngineHung) };
         _parts.AddRange([WatchedPart.VitalLoop(_loop, "works"), .. _trials.Parts]);
         _watch = new(_parts, () => _hasStore, _time, new RecordedLog());
     }
@@ -89,6 +90,25 @@ public sealed class StallWatchTests : IDisposable
         await _trials.TryManagerAsync(Cancel);
         Assert.Empty(Pass(seconds: 5));
         Assert.False(Vitals.HasStaleStates);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_hung_container_engine_stalls_the_machine_until_its_next_answer_and_restarts_nothing(bool hasStore)
+    {
+        (_isEngineHung, _hasStore) = (true, hasStore);
+        await _trials.TryEngineAsync(Cancel);
+        Assert.Empty(Pass(seconds: 60));
+
+        await _trials.TryEngineAsync(Cancel);
+        Assert.Equal(["its container engine does not answer"], Pass(seconds: 5));
+        Pass(seconds: 600);
+        Assert.False(_watch.IsHung || Vitals.HasStaleStates);
+
+        _isEngineHung = false;
+        await _trials.TryEngineAsync(Cancel);
+        Assert.Empty(Pass(seconds: 5));
     }
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class AppOptionTests : IDisposable
         // A new kind of argument counts as a unit until it is listed here.
         static bool NamesUnits(Command command) => !command.Hidden && command.Arguments.Any(argument =>
             argument.Name is not ("MACHINE..." or "--all | MACHINE..." or "SOCKET" or "DIRECTORY" or "SECRET" or "NAME" or "NAME..."
-                or "NAME [FILE] [NAME FILE]..." or "[USER@]HOST... [-- OPTION...]" or "[LOCAL-PORT]"));
+                or "HOST" or "NAME [FILE] [NAME FILE]..." or "[USER@]HOST... [-- OPTION...]" or "[LOCAL-PORT]"));
     }
 
     [Theory]

@@ -5,6 +5,7 @@ using Coreutil.Fleet.Jobs.Quadlets;
 using Coreutil.Fleetctl.Import;
 using Coreutil.Fleetctl.Loading;
 using Coreutil.Fleetctl.Shipping;
+using Coreutil.Tests.Fleet.Images;
 using Coreutil.Tests.Fleet.Simulation.Applications;
 
 namespace Coreutil.Tests.Applets.Fleetctl.Containers;
@@ -122,6 +123,25 @@ public sealed class BuildFileTests : IDisposable
         });
 
         Assert.Equal(builds, _screen.Error.Contains("build --platform=linux/arm64", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("built", true)]
+    [InlineData("later", false)]
+    public async Task An_overtaken_build_gives_up_its_tag_unless_another_image_has_it(string tagged, bool isRemoved)
+    {
+        using var engine = new FakeEngine();
+        const string Build = """[ "$1" != build ] || echo "${3#--tag=} built" >>tags""";
+        await File.WriteAllTextAsync($"{engine.Root}/answers", Build);
+        var file = await LoadAsync($"{Head}File=../Dockerfile");
+        var build = await ImageBuild.CheckAsync(file, [engine.Client], cluster: null, _screen.Context, default);
+
+        // This engine exports nothing.
+        await Assert.ThrowsAnyAsync<IOException>(() => build.RunAsync(ImageName.Parse("web")!, "arm64", default));
+        await File.AppendAllTextAsync($"{engine.Root}/tags", $"localhost/web {tagged}\n");
+        await build.UntagAsync(default);
+
+        Assert.Equal(isRemoved, (await File.ReadAllLinesAsync($"{engine.Root}/calls")).Contains("rmi --no-prune localhost/web"));
     }
 
     [Fact]

@@ -23,7 +23,9 @@ public sealed class ComposeProjectTests : IDisposable
     [InlineData("`secrets`:{`key`:{`file`:`/a`}},`configs`:{`key`:{`file`:`/b`}}", "configs.key")]
     [InlineData("`networks`:{`back`:{`internal`:true}}", "networks.back.internal")]
     [InlineData("`volumes`:{`data`:{`driver`:`local`,`driver_opts`:{`device`:`/srv`}}}", "volumes.data.driver_opts")]
-    [InlineData("`version`:`3`,`networks`:{`a`:{`driver`:`bridge`},`b`:{`driver`:`overlay`}}", "networks.b.driver")]
+    [InlineData("`version`:`3`,`networks`:{`aa`:{`driver`:`bridge`},`bb`:{`driver`:`overlay`}}", "networks.bb.driver")]
+    [InlineData("`volumes`:{`v`:{}}", "volumes.v")]
+    [InlineData("`networks`:{`n`:{}}", "networks.n")]
     public void A_declaration_that_would_mean_something_else_is_refused(string keys, string named) =>
         Assert.Equal(named, Assert.Single(Translate(Web, keys).Refusals).Key);
 
@@ -63,6 +65,15 @@ public sealed class ComposeProjectTests : IDisposable
     [InlineData("none", "no")]
     public void A_service_keeps_its_restart_policy(string policy, string expected) =>
         Assert.Matches($"\nRestart={expected}\n", Read(Translate($"`web`:{{`image`:`app`,`restart`:`{policy}`}}"), "web.container"));
+
+    [Fact]
+    public void A_file_of_labels_is_in_the_labels_already()
+    {
+        var plan = Translate("`web`:{`image`:`app`,`label_file`:[`/labels`],`labels`:{`team`:`shop`}}");
+
+        Assert.Empty(plan.Refusals);
+        Assert.Contains("Label=team=shop", Read(plan, "web.container"), StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_service_starts_after_each_instance_of_its_dependency()

@@ -5,6 +5,7 @@ using Coreutil.Fleet;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Api.Client;
 using Coreutil.Fleet.Api.Server;
+using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleet.Settings;
 using Coreutil.Tests.Applets.Fleetctl;
@@ -100,6 +101,28 @@ public sealed class CallerTests : IAsyncLifetime
         Assert.EndsWith($"@{host}", user, StringComparison.Ordinal);
         Assert.Equal(string.Concat(ofUnit.Select(_ => $"{user}\n")), await UntilAsync("history --changes --no-legend --fields by a", "@"));
         Assert.Equal(1, _machine.Log.Count($"Change by {user}: stop Unit(a.service)"));
+    }
+
+    [Fact]
+    public async Task The_retry_of_a_certificate_ends_its_pause_and_is_listed()
+    {
+        const string Unit = "[X-Fleet]\nMachineID=none\nPort=auto\nRoute=https://a.test\n";
+        const string Paused = """{"error":"refused","retryAt":"2100-01-01T00:00:00Z"}""";
+        string key = _machine.Layout.Certificate("a.test");
+        var (code, screen) = await FleetctlAsync("retry-certificate a.test");
+        Assert.Equal((1, true), (code, screen.Error.Contains("no route with https has the host a.test", StringComparison.Ordinal)));
+        await _machine.Keys.SetAsync(key, Paused, new(), Cancel);
+        await _machine.Registry.CreateJobAsync("web.service", new(UnitText.HashOf(Unit), Unit), TargetState.Loaded, Cancel);
+        var ingress = Fleets.Machine("m9") with { IsNative = true, Ingress = new(80, 443, HasAcme: true) };
+        await _machine.Registry.RegisterMachineAsync(ingress, TimeSpan.FromHours(1), Cancel);
+        await UntilAsync("list-machines", "m9");
+
+        await RunAsync("retry-certificate a.test");
+
+        Assert.Equal((true, false), (Has("refused"), Has("2100")));
+        await UntilAsync("history --changes", "retry-certificate a.test");
+
+        bool Has(string text) => _machine.Keys[key]!.Contains(text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -29,6 +29,9 @@ internal sealed class SimulatedVault(TimeProvider time)
     /// <summary>The directories that are missing on each machine.</summary>
     public HashSet<string> Vanished { get; } = [];
 
+    /// <summary>The directories that are still there on each machine, but have no files.</summary>
+    public HashSet<string> Emptied { get; } = [];
+
     /// <summary>The paths outside the data that have files.</summary>
     public HashSet<string> FilledPaths { get; } = [];
 
@@ -49,7 +52,9 @@ internal sealed class SimulatedVault(TimeProvider time)
 
     private PlaceSight Look(string machine, DataPlace place) => Vanished.Contains(place.Key)
         ? new(null, HasFiles: false)
-        : new(new(Birth: "1.0", Inode: 1), HasFiles: Disks.ContainsKey(DiskOf(machine, place)) || WasUsed(DiskOf(machine, place)));
+        : new(new(Birth: "1.0", Inode: 1), HasFiles: !Emptied.Contains(place.Key) && HasFiles(DiskOf(machine, place)));
+
+    private bool HasFiles((string, string) disk) => Disks.ContainsKey(disk) || WasUsed(disk);
 
     private DataResult CarryOut(DataTask task, string machine)
     {

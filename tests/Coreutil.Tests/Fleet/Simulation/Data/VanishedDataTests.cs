@@ -26,6 +26,26 @@ public sealed class VanishedDataTests
         Assert.Equal("state:db/m2/current", fleet.Copies());
     }
 
+    [Theory]
+    [InlineData("stop")]
+    [InlineData("unload")]
+    public void A_run_may_empty_the_directory_of_a_stopped_unit(string stop)
+    {
+        using var fleet = BackupFleet.Start();
+        fleet.Type($"{stop} db");
+        fleet.Pass(10);
+        string drain = fleet.Write("drain.service", ScriptedFleet.Text("quick", settings: "Type=oneshot\nStateDirectory=db\n"));
+
+        var (run, _) = fleet.Begin($"run {drain}");
+        fleet.Until(() => fleet.Runs.Count == 2, step: 0.01);
+        fleet.Vault.Emptied.Add("state:db");
+        fleet.Until(() => run.IsCompleted);
+        fleet.Pass(10);
+
+        fleet.Type("start db");
+        Assert.Equal("db/m2/db", fleet.Running);
+    }
+
     [Fact]
     public void No_dependent_pulls_the_unit_up_without_its_files()
     {

@@ -27,12 +27,29 @@ public sealed class GateTests
     [InlineData("+++-", true, false)]
     [InlineData("++++-", false, false)]
     [InlineData("+++--", true, true)]
+    [InlineData("++L", false, true)]
+    [InlineData("++L", true, true)]
+    [InlineData("L++", false, false)]
+    [InlineData("+L", false, false)] // the second vote would not help
+    [InlineData("+++L", false, false)]
+    [InlineData("++-L", false, true)]
     public void A_member_stays_if_the_others_would_have_no_quorum(string health, bool isRemoved, bool isNeeded)
     {
         var quorum = new Quorum(_cluster.Registry, Etcd(health));
 
         Assert.Equal(isNeeded, quorum.WhyNeeded("m1", isRemoved) is not null);
         Assert.Null(quorum.WhyNeeded("worker", isRemoved));
+    }
+
+    [Fact]
+    public void A_member_without_a_vote_is_named_and_not_counted()
+    {
+        var refilling = _cluster.Registry with { Refills = _cluster.Registry.Refills.Add("m3", "it has no data") };
+
+        Assert.Equal("2 of 2 members healthy, and 1 learner without a vote", Etcd("++L").Summary);
+        Assert.Matches("no quorum, because .* has no vote yet", new Quorum(_cluster.Registry, Etcd("++L")).WhyLost(["m2"]));
+        Assert.Matches("has no vote yet", new Quorum(refilling, Etcd("++")).WhyNeeded("m2"));
+        Assert.Null(new Quorum(refilling, Etcd("+++")).WhyNeeded("m2"));
     }
 
     [Theory]
@@ -158,8 +175,8 @@ public sealed class GateTests
     /// <param name="placed">How many of the first members have a known machine.</param>
     private static EtcdHealth Etcd(string health, int placed = int.MaxValue) => EtcdHealth.Of(health.Select((sign, at) =>
     {
-        string state = sign switch { '+' => MemberRow.Healthy, '-' => MemberRow.Unhealthy, _ => MemberRow.Unknown };
-        return new MemberRow($"{at + 1}", "", $"h{at + 1}", at < placed ? $"m{at + 1}" : "", state, "");
+        string state = sign switch { '+' or 'L' => MemberRow.Healthy, '-' => MemberRow.Unhealthy, _ => MemberRow.Unknown };
+        return new MemberRow($"{at + 1}", "", $"h{at + 1}", at < placed ? $"m{at + 1}" : "", state, "") { IsLearner = sign == 'L' };
     }));
 
     private Gate GateOf(string health) => new(_cluster.Registry, Etcd(health), GateState.Empty);

@@ -30,6 +30,7 @@ public sealed class RandomUserTests(ITestOutputHelper output)
         ["dashboard"] = "opens a port, and changes no unit",
         ["forward"] = "opens a port, and changes no unit",
         ["alerts disable"] = "only undoes alerts enable",
+        ["retry-certificate"] = "needs a CA, which CertificateBench has, and changes no unit",
         ["exec"] = "runs a program, and changes no unit",
         ["ssh"] = "runs a program, and changes no unit",
         ["fd-forward"] = "only carries the requests of other commands",
