@@ -26,8 +26,6 @@ internal sealed partial class MemberRefill(RosterFile file, Func<Host[]> listOth
     /// <summary>The alert lasts this long.</summary>
     private static readonly TimeSpan _noteLife = TimeSpan.FromHours(1);
 
-    private static readonly TimeSpan _endpointTimeout = TimeSpan.FromSeconds(5);
-
     private readonly RegistryKeys _paths = new(file.Prefix);
 
     /// <exception cref="EtcdStartException">The member cannot start, or cannot be refilled at present.</exception>
@@ -139,21 +137,12 @@ internal sealed partial class MemberRefill(RosterFile file, Func<Host[]> listOth
     /// <param name="removed">The ID of a member that the others must no longer have.</param>
     private async Task<EtcdServer> RefillAsync(EtcdConfig config, string damage, CancellationToken cancel, string? removed = null)
     {
-        var others = listOthers();
-        using var http = new EtcdHttpClient(new()
-        {
-            Endpoints = [.. others.Select(other => new Uri(other.PeerUrl))],
-            EndpointTimeout = _endpointTimeout,
-            CaFile = config.PeerTls.TrustedCaFile,
-            CertFile = config.PeerTls.CertificateFile,
-            KeyFile = config.PeerTls.KeyFile,
-            Servers = new(new Roster(others, file.IsClosed).RefuseMember),
-        });
+        using var http = MemberClient.Open(listOthers(), config.PeerTls, file.IsClosed);
         Host[] hosts;
         ImmutableArray<Member> members;
         try
         {
-            (hosts, _) = await new RosterStore(new KeysApi(http), _paths).ReadMembersAsync(cancel);
+            (hosts, _) = await new RosterStore(new KeysApi(http), _paths).ReadMembersAsync(isQuorum: true, cancel);
             string? recorded = Array.Find(hosts, host => host.Key == file.Own.Key)?.MemberId;
             if (removed is not null && (recorded is null || recorded == removed))
             {

@@ -18,15 +18,15 @@ public sealed class MemberRules : IPeerRules
     private readonly Roster _atJoin;
     private readonly RegistryKeys _paths;
     private readonly TimeProvider _time;
-    private readonly Func<Host[]> _listSeen;
+    private readonly MissedMembers _missed;
     private readonly KeyFilter _clients;
     private readonly KeyFilter _servers;
     private volatile IMemberStore? _store;
     private volatile Parsed? _parsed;
 
-    private MemberRules(RosterFile file, TimeProvider time, Func<Host[]> listSeen)
+    private MemberRules(RosterFile file, TimeProvider time, MissedMembers missed)
     {
-        (_file, _atJoin, _paths, _time, _listSeen) = (file, file.Roster, new(file.Prefix), time, listSeen);
+        (_file, _atJoin, _paths, _time, _missed) = (file, file.Roster, new(file.Prefix), time, missed);
         _clients = new(key => RosterFor(key).RefuseMachine(key)) { IsToldWhy = key => Current.StandingOf(key) == Standing.Removed };
         _servers = new(key => RosterFor(key).RefuseMember(key));
     }
@@ -62,7 +62,7 @@ public sealed class MemberRules : IPeerRules
     public static EtcdConfig Apply(EtcdConfig config, RosterFile file, TimeProvider time, Func<Host[]>? listSeen = null)
     {
         config = config.WithCheckedHosts();
-        var rules = new MemberRules(file, time, listSeen ?? (() => []));
+        var rules = new MemberRules(file, time, new(file, config.PeerTls, listSeen ?? (() => [])));
         return config with
         {
             PeerRules = rules,
@@ -74,7 +74,11 @@ public sealed class MemberRules : IPeerRules
     public async Task RunAsync(IMemberStore store, CancellationToken cancel)
     {
         _store = store;
-        Func<Task>[] duties = [ReviewAsync, () => RevokeRemovedAsync(cancel), () => RecordOwnMemberAsync(cancel)];
+        Func<Task>[] duties =
+        [
+            ReviewAsync, () => RevokeRemovedAsync(cancel), () => RecordOwnMemberAsync(cancel),
+            () => _missed.UpdateAsync(Current, Store.HasLeader, cancel),
+        ];
         await Task.WhenAll(duties.Select(duty => RepeatAsync(duty, cancel))).EndAsync();
     }
 
@@ -94,17 +98,10 @@ public sealed class MemberRules : IPeerRules
         Current.Hosts.GetValueOrDefault(worker) is { IsRemoved: false } host
         && new WorkerRights(host, _paths, Store.Read).MayWrite(change.Key, change.Value, change.PrevValue);
 
-    /// <summary>A member that is behind may not know the machine that leads now, and could then never catch up.</summary>
     private Roster RosterFor(ShownKey key)
     {
-        var own = Current;
-        if (own.StandingOf(key) != Standing.Stranger || _store is { HasLeader: true })
-        {
-            return own;
-        }
-
-        var seen = new Roster(_listSeen(), _file.IsClosed);
-        return seen.Find(key) is null ? own : seen;
+        var (own, missed) = (Current, _missed.Roster);
+        return own.Find(key) is null && missed.Find(key) is not null ? missed : own;
     }
 
     private async Task RepeatAsync(Func<Task> work, CancellationToken cancel)

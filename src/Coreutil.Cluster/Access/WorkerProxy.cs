@@ -109,7 +109,7 @@ public sealed partial class WorkerProxy : IAsyncDisposable
     {
         try
         {
-            return await new RosterStore(new KeysApi(member), new RegistryKeys(_file.Prefix)).ReadMembersAsync(cancel);
+            return await new RosterStore(new KeysApi(member), new RegistryKeys(_file.Prefix)).ReadMembersAsync(isQuorum: true, cancel);
         }
         catch (Exception failure) when (failure is EtcdException or EtcdUnavailableException or EtcdProtocolException)
         {

@@ -13,9 +13,9 @@ public sealed class RosterStore(IKeysApi keys, RegistryKeys paths)
 
     /// <summary>Returns the members that are not removed, and the index of the store.</summary>
     /// <exception cref="EtcdException">The store has no roster.</exception>
-    public async Task<(Host[] Members, ulong Index)> ReadMembersAsync(CancellationToken cancel)
+    public async Task<(Host[] Members, ulong Index)> ReadMembersAsync(bool isQuorum, CancellationToken cancel)
     {
-        var listed = await keys.GetAsync(paths.RosterMembers, new(IsRecursive: true, IsQuorum: true), cancel);
+        var listed = await keys.GetAsync(paths.RosterMembers, new(IsRecursive: true, IsQuorum: isQuorum), cancel);
         return ([.. Roster.Read(ValuesOf(SingleKeys.FilesOf(listed.Node)), paths).Members], listed.EtcdIndex);
     }
 

@@ -116,7 +116,7 @@ public sealed class RefillTests : IAsyncDisposable
         {
             try
             {
-                entry = (await store.Roster.ReadMembersAsync(Cancel)).Members.Single(host => host.Id == IdOf(node));
+                entry = (await store.Roster.ReadMembersAsync(isQuorum: true, Cancel)).Members.Single(host => host.Id == IdOf(node));
                 return entry.MemberId is not null;
             }
             catch (EtcdUnavailableException)
