@@ -22,12 +22,15 @@ internal static class RetryCertificateCommand
 
     private static async Task<int> RunAsync(IFleetApi api, AppletContext context, string[] hosts, CancellationToken cancel)
     {
-        if (hosts is not [{ Length: > 0 } host])
+        if (hosts is not [{ Length: > 0 } given])
         {
             context.Error.WriteLine("One host must be provided");
             return ExitCode.Usage;
         }
 
+        // The status shows routes as URLs.
+        string url = given.Contains("://", StringComparison.Ordinal) ? given : $"https://{given}";
+        string host = Uri.TryCreate(url, UriKind.Absolute, out var route) && route.IdnHost.Length > 0 ? route.IdnHost : given;
         await api.Secrets.RetryCertificateAsync(host, cancel);
         context.Out.WriteLine($"The next attempt for {host} begins now. 'fleetctl status' shows its result.");
         return ExitCode.Success;

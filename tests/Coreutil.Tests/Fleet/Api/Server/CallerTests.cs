@@ -103,13 +103,15 @@ public sealed class CallerTests : IAsyncLifetime
         Assert.Equal(1, _machine.Log.Count($"Change by {user}: stop Unit(a.service)"));
     }
 
-    [Fact]
-    public async Task The_retry_of_a_certificate_ends_its_pause_and_is_listed()
+    [Theory]
+    [InlineData("a.test")]
+    [InlineData("https://A.test/shop")]
+    public async Task The_retry_of_a_certificate_ends_its_pause_and_is_listed(string typed)
     {
         const string Unit = "[X-Fleet]\nMachineID=none\nPort=auto\nRoute=https://a.test\n";
         const string Paused = """{"error":"refused","retryAt":"2100-01-01T00:00:00Z"}""";
         string key = _machine.Layout.Certificate("a.test");
-        var (code, screen) = await FleetctlAsync("retry-certificate a.test");
+        var (code, screen) = await FleetctlAsync($"retry-certificate {typed}");
         Assert.Equal((1, true), (code, screen.Error.Contains("no route with https has the host a.test", StringComparison.Ordinal)));
         await _machine.Keys.SetAsync(key, Paused, new(), Cancel);
         await _machine.Registry.CreateJobAsync("web.service", new(UnitText.HashOf(Unit), Unit), TargetState.Loaded, Cancel);
@@ -117,7 +119,7 @@ public sealed class CallerTests : IAsyncLifetime
         await _machine.Registry.RegisterMachineAsync(ingress, TimeSpan.FromHours(1), Cancel);
         await UntilAsync("list-machines", "m9");
 
-        await RunAsync("retry-certificate a.test");
+        await RunAsync($"retry-certificate {typed}");
 
         Assert.Equal((true, false), (Has("refused"), Has("2100")));
         await UntilAsync("history --changes", "retry-certificate a.test");
