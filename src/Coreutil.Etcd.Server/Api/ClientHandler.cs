@@ -62,12 +62,6 @@ internal sealed class ClientHandler(
             return;
         }
 
-        if (health.Divergence is { } divergence && !IsAboutMemberItself(clean))
-        {
-            await SendToOtherMemberAsync(context, divergence);
-            return;
-        }
-
         if (!servesV2Keys && (KeyOf(clean) is not null || clean.StartsWith(DiscoveryPrefix, StringComparison.Ordinal)))
         {
             await Reply.RefuseAsync(context, StatusCodes.Status404NotFound, "this member runs with --enable-v2=false: use the v3 API");
@@ -76,10 +70,9 @@ internal sealed class ClientHandler(
 
         try
         {
-            // Until then the store is empty or old, and so are its users and roles.
-            if (!member.HasJoined && UsesStore(context.Request, clean) && !await member.WaitForJoinAsync(context.RequestAborted))
+            if (await RefuseStoreAsync(clean, context.RequestAborted) is { } reason)
             {
-                await SendToOtherMemberAsync(context, IsJoining);
+                await SendToOtherMemberAsync(context, reason);
                 return;
             }
 
@@ -106,12 +99,20 @@ internal sealed class ClientHandler(
         }
     }
 
+    /// <summary>Returns why this member's keys, users and list of members are not those of its cluster, or null.</summary>
+    private async ValueTask<string?> RefuseStoreAsync(string path, CancellationToken cancel)
+    {
+        bool isInStep = member.HasJoined && health.Divergence is null;
+        if (isInStep || IsAboutMemberItself(path))
+        {
+            return null;
+        }
+
+        return health.Divergence ?? (await member.WaitForJoinAsync(cancel) ? null : IsJoining);
+    }
+
     private static bool IsAboutMemberItself(string path) =>
         ProbeHandler.Takes(path) || path is "/version" or "/metrics" or "/v2/stats/self";
-
-    private static bool UsesStore(HttpRequest request, string path) =>
-        KeyOf(path) is not null || V3Handler.Takes(request, path) || path == BackupPath
-        || path.StartsWith(AuthPrefix, StringComparison.Ordinal) || path.StartsWith(DiscoveryPrefix, StringComparison.Ordinal);
 
     /// <summary>Both forms make a client ask another member.</summary>
     private static Task SendToOtherMemberAsync(HttpContext context, string reason)

@@ -13,6 +13,8 @@ namespace Coreutil.Etcd.Server.Membership;
 /// <summary>This member, and its connections to the other members of the cluster.</summary>
 internal sealed class LocalMember(Member self, ulong clusterId, ReplicatedStore store, PeerTransport transport)
 {
+    private ulong _appliedAtSnapshotFailure;
+
     /// <summary>The formats that this release reads.</summary>
     public static ReadableFormats Formats { get; } =
         new(CommandEnvelope.Formats, SnapshotFile.Formats, Wire: new(MessageCodec.WireVersion, MessageCodec.WireVersion));
@@ -42,8 +44,12 @@ internal sealed class LocalMember(Member self, ulong clusterId, ReplicatedStore 
 
     public bool IsLearner => All.Any(known => known.Id == self.Id && known.IsLearner);
 
-    /// <summary>Why the leader's last snapshot could not be saved, or null.</summary>
-    public string? SnapshotFailure { get; set; }
+    /// <summary>Why the leader's last snapshot could not be saved. Null again as soon as the member has applied anything.</summary>
+    public string? SnapshotFailure
+    {
+        get => _appliedAtSnapshotFailure == Loop.AppliedIndex ? field : null;
+        set => (field, _appliedAtSnapshotFailure) = (value, Loop.AppliedIndex);
+    }
 
     /// <summary>The IDs of the members that could take a vote now, with commas. Only a leader knows any.</summary>
     public string CaughtUpText => string.Join(',', Loop.CaughtUp.Where(id => IsConnectedTo(id.Value)));

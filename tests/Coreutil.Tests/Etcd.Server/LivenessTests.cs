@@ -109,6 +109,33 @@ public sealed class LivenessTests
         Assert.Equal([true, false, false], answers);
     }
 
+    [Fact]
+    public async Task A_member_repeats_its_heartbeats_only_while_its_present_command_makes_progress()
+    {
+        await using var member = await StartAsync(members: 3);
+        await member.ReceiveAsync(Heartbeat(Second, term: 5));
+        member.Peers.OnSend = Hang;
+        member.Loop.TryPost(new Input.Received(Heartbeat(Second, term: 5)));
+        await _entered.Task.Soon();
+
+        // The first tick is not missed yet.
+        int[] repeated = [Tick(hasProgress: true), Tick(hasProgress: true), Tick(hasProgress: false), Tick(hasProgress: true)];
+        _released.SetResult();
+
+        Assert.Equal([0, 1, 1, 2], repeated);
+
+        int Tick(bool hasProgress)
+        {
+            if (hasProgress)
+            {
+                member.Store.Steps.Step();
+            }
+
+            member.Time.Advance(Times.Tick);
+            return member.Peers.RepeatedHeartbeats;
+        }
+    }
+
     private void Hang()
     {
         _entered.TrySetResult();

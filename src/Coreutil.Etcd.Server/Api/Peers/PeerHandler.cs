@@ -125,7 +125,7 @@ internal sealed class PeerHandler(
     /// <summary>Lists the members. The id is a decimal number here, unlike on the client port.</summary>
     private Task MembersAsync(HttpContext context)
     {
-        if (member.All.All(known => known.Id != member.Self.Id))
+        if (!member.HasJoined)
         {
             // The list of a joining member is empty or old until the log has reached the entry that added it.
             return Reply.RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, "this member does not have the current list of members");

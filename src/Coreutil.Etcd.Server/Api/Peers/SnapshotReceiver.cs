@@ -21,7 +21,6 @@ internal sealed partial class SnapshotReceiver(LocalMember member, string direct
         try
         {
             var message = await SaveAsync(context.Request, peer, staged, context.RequestAborted);
-            member.SnapshotFailure = null;
             await InstallAsync(message, peer, staged);
             context.Response.StatusCode = StatusCodes.Status204NoContent;
         }

@@ -331,6 +331,7 @@ public sealed class ClientPortTests
     [Theory]
     [InlineData("GET", "/v2/keys/k")]
     [InlineData("POST", "/v3/kv/range")]
+    [InlineData("GET", "/v2/members")]
     public async Task A_joining_member_answers_no_client_from_its_empty_store(string method, string target)
     {
         await using var port = await ClientPort.OpenAsync();
