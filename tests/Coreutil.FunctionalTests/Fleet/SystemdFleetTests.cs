@@ -129,7 +129,7 @@ public sealed class SystemdFleetTests
             printf "[Unit]\nRequires=db.service\nAfter=db.service\n$oneshot /root/command.sh never\n$here" >never.service
             fleetctl start --no-block good.service never.service
             """);
-        await UntilAsync("test $(ls /run/fleet/units/.starts | wc -l) = 2", "the commands do not begin");
+        await UntilAsync("ls /run/fleet/units/.starts/{good,never}.service", "the commands do not begin");
 
         await SucceedAsync("systemctl stop fleet.socket fleet-tcp.socket fleet.service; touch /run/end");
         await UntilAsync("journalctl -q JOB_RESULT=done UNIT=good.service | grep .", "the command does not end");
