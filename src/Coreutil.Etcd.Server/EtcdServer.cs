@@ -27,9 +27,6 @@ public sealed partial class EtcdServer : IAsyncDisposable
     private const ulong MaximumEntriesKept = 5000;
     private const long MaximumBytesKept = 16 << 20;
 
-    /// <summary>The terms of several members count the seconds from here, so they stay below 2^31 for decades.</summary>
-    private static readonly DateTimeOffset _originOfTerms = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-
     private static readonly TimeSpan _longestSnapshotWait = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a stopping member waits for requests that it may never answer, for example without a quorum.</summary>
@@ -364,7 +361,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         {
             ElectionTicks = Math.Max(1, (int)(_config.ElectionTimeout / _config.HeartbeatInterval)),
             LongestSnapshotWaitTicks = Math.Max(1, (int)(_longestSnapshotWait / _config.HeartbeatInterval)),
-            LowestTerm = () => (ulong)Math.Max(0, (_time.GetUtcNow() - _originOfTerms).TotalSeconds),
+            LowestTerm = () => ClockTerms.At(_time.GetUtcNow()),
             EntriesKeptBehindSnapshot = Math.Min(MaximumEntriesKept, _config.SnapshotCount),
             BytesKeptBehindSnapshot = Math.Min(MaximumBytesKept, _config.Heap.Limit / 32),
         };
