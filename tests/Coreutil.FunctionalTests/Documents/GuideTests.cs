@@ -134,7 +134,24 @@ public sealed class GuideTests
     }, "docs/guides/from-etcd3.md");
 
     [Fact]
-    public Task A_fleet_moves_to_etcd_3() => FollowAsync(1, async network =>
+    [Repetitions]
+    public Task A_fleet_moves_to_etcd_3()
+    {
+        Repetition.LeaveToLongRun();
+        return FollowAsync(
+            1, PrepareMoveAsync,
+            "docs/reference/external-etcd-rules.md", "docs/guides/move-registry.md", "docs/reference/external-etcd-logins.md");
+    }
+
+    [Fact]
+    public Task A_cluster_forms_on_etcd_3() => FollowAsync(0, async network =>
+    {
+        string tls = await ExternalEtcdTests.StartEtcdAsync(network);
+        var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", tls]);
+        await host.ShellAsync("/root/release/install.sh /root/release");
+    }, "docs/guides/external-etcd.md");
+
+    private static async Task PrepareMoveAsync(HostNetwork network)
     {
         await network["n1"].ShellAsync($@"{SetUp} && cd && printf '[Service]\nExecStart=/bin/sleep 1000\n' >web.service && fleetctl start web");
         var files = new EtcdCertificates(Directory.CreateDirectory(network.Directory["certificates"]).FullName, "10.0.0.9");
@@ -151,15 +168,7 @@ public sealed class GuideTests
             """);
         string flags = $"{string.Join(' ', files.ServerFlags)} --listen-client-urls http://10.0.0.9:2379,https://10.0.0.9:2381";
         await StartDebianEtcdAsync(network, EtcdVersion.V35, flags, network.Directory["certificates"]);
-    }, "docs/reference/external-etcd-rules.md", "docs/guides/move-registry.md", "docs/reference/external-etcd-logins.md");
-
-    [Fact]
-    public Task A_cluster_forms_on_etcd_3() => FollowAsync(0, async network =>
-    {
-        string tls = await ExternalEtcdTests.StartEtcdAsync(network);
-        var host = await network.BootAsync(1, binds: [$"{await Published.Release}:/root/release", tls]);
-        await host.ShellAsync("/root/release/install.sh /root/release");
-    }, "docs/guides/external-etcd.md");
+    }
 
     /// <summary>n3 signs the release and serves it. The laptop has the public key, but neither fleetctl nor .NET.</summary>
     private static async Task PublishReleaseAsync(HostNetwork network)

@@ -7,7 +7,7 @@ namespace Coreutil.FunctionalTests.Failover;
 public sealed class FailoverTests
 {
     [Fact]
-    public async Task The_site_of_the_guide_keeps_its_rows_through_a_power_cut_a_reboot_two_mistakes_and_half_dead_machines()
+    public async Task The_site_of_the_guide_keeps_its_rows_through_a_power_cut_a_reboot_and_two_mistakes()
     {
         await using var site = await CreateAsync();
         await site.FormClusterAsync();
@@ -31,7 +31,6 @@ public sealed class FailoverTests
 
         await site.FollowAsync("Reboot");
         await DatabaseCheckTests.StopPostmasterAsync(site);
-        await SurviveHalfDeadMachineAsync(site);
         await site.AssertNoRowIsLostAsync();
     }
 
@@ -87,19 +86,6 @@ public sealed class FailoverTests
             docker push $image
             docker rmi $image
             """);
-    }
-
-    /// <summary>Two cells of <see cref="MatrixTests"/>. Only that test judges the times, because other tests run beside this one.</summary>
-    private static async Task SurviveHalfDeadMachineAsync(FailoverSite site)
-    {
-        await site.SettleAsync();
-        await using var pager = await Pager.StartAsync(site.Network, site.First);
-        foreach (var fault in (MatrixFault[])[MatrixFault.PrivateLink, MatrixFault.Systemd])
-        {
-            var result = await new MatrixRun(site, pager).MeasureAsync(fault, "address");
-            Report($"{result}");
-            Assert.Empty(result.FindFailures());
-        }
     }
 
     /// <summary>The database refuses to start while a member leaves its keys open. The guide then makes the second attempt.</summary>

@@ -12,11 +12,7 @@ public sealed class ChangeOfWayTests
         for path in /usr/bin/fleetctl /opt/bin/fleetctl; do [ ! -L $path ] || cmp {Binary} $path || exit; done
         """;
 
-    private static readonly (Way, Way)[] _ofCi =
-    [
-        (Way.OneFile, Way.Archive), (Way.OneFileBesideReadOnlyUsr, Way.Archive), (Way.OneFileBesideReadOnlyUsr, Way.Extension),
-        (Way.Debian, Way.OneFile), (Way.Extension, Way.Archive),
-    ];
+    private static readonly (Way, Way)[] _ofCi = [(Way.OneFileBesideReadOnlyUsr, Way.Extension), (Way.Debian, Way.OneFile)];
 
     public static TheoryData<Way, Way> Pairs { get; } =
     [

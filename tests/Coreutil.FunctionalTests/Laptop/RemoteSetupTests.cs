@@ -71,6 +71,7 @@ public sealed class RemoteSetupTests
     [NeedsEarlierRelease]
     public async Task The_managed_client_upgrades_the_last_release_and_adds_a_worker_without_a_failed_visit()
     {
+        Assert.SkipUnless(IsLongRun, "./build.sh soak --target laptop runs this test");
         await using var network = await EarlierRelease.StartNetworkAsync(NspawnHost.WebRoot);
         var laptop = await BootLaptopAsync(network, Published.Client());
         var hosts = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => BootAsync(network, number)));
@@ -93,7 +94,7 @@ public sealed class RemoteSetupTests
 
         using var visitor = new PageVisitor(["n1", "n2", "n3"], "a.test", await ConnectThroughAsync(laptop));
         const string Upgrade = $"{Setup} root@n1,n2,n3 --worker n4";
-        await visitor.RunBesideAsync(IsLongRun ? RepeatThroughCutsAsync(laptop, Upgrade) : TypeAsync(laptop, Upgrade));
+        await visitor.RunBesideAsync(RepeatThroughCutsAsync(laptop, Upgrade));
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{visitor}");
         Assert.Empty(visitor.Failures);

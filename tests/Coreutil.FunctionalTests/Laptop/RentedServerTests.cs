@@ -25,6 +25,7 @@ public sealed class RentedServerTests
     [Fact]
     public async Task One_server_behind_ufw_and_an_alias_grows_into_its_private_network()
     {
+        SkipUnlessLongRun();
         await using var site = await RentedSite.StartAsync(2);
         var (first, second) = (site.Servers[0], site.Servers[1]);
         await site.Laptop.ShellAsync(WriteBox);

@@ -43,8 +43,10 @@ public sealed class ExternalEtcdTests
     }
 
     [Fact]
+    [Repetitions]
     public async Task Machines_form_a_cluster_on_an_existing_etcd_and_a_removal_names_the_credentials()
     {
+        Repetition.LeaveToLongRun();
         await using var network = await HostNetwork.StartAsync();
         string tls = await StartEtcdAsync(network);
         string release = $"{await Published.Release}:/root/release";
