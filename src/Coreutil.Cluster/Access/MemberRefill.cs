@@ -18,8 +18,8 @@ namespace Coreutil.Cluster.Access;
 /// changes. Each interruption therefore leaves a member without data, whose next start continues here.
 /// </summary>
 /// <param name="listOthers">Returns the other members as this machine has last seen them.</param>
-/// <param name="applet">The command that manages this machine.</param>
-internal sealed partial class MemberRefill(RosterFile file, Func<Host[]> listOthers, string applet, ILogger log, TimeProvider time)
+/// <param name="command">The command that manages this machine.</param>
+internal sealed partial class MemberRefill(RosterFile file, Func<Host[]> listOthers, string command, ILogger log, TimeProvider time)
 {
     private const string NoData = "it has no data";
 
@@ -112,11 +112,11 @@ internal sealed partial class MemberRefill(RosterFile file, Func<Host[]> listOth
     }
 
     private Task<EtcdServer> StartAsIsAsync(EtcdConfig config, RosterFile known, CancellationToken cancel) =>
-        EtcdServer.StartAsync(MemberRules.Apply(config with { ManagingApplet = applet }, known, time, listOthers), log, time, cancel);
+        EtcdServer.StartAsync(MemberRules.Apply(config with { ManagingCommand = command }, known, time, listOthers), log, time, cancel);
 
     private EtcdStartException Refuse(string damage, JoinException obstacle) => new(
         $"this member of etcd cannot start, because {damage}. It refills itself from the others at a later start, "
-        + $"but now {obstacle.Message}. Start the missing members, or run 'coreutil {applet} restore' if most of them are lost for good",
+        + $"but now {obstacle.Message}. Start the missing members, or run '{command} restore' if most of them are lost for good",
         obstacle);
 
     /// <summary>Returns null if the other members do not allow a refill at present.</summary>

@@ -13,6 +13,7 @@ namespace Coreutil.Cluster.Access;
 public sealed class MemberRules : IPeerRules
 {
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(8);
 
     private readonly RosterFile _file;
     private readonly Roster _atJoin;
@@ -74,12 +75,8 @@ public sealed class MemberRules : IPeerRules
     public async Task RunAsync(IMemberStore store, CancellationToken cancel)
     {
         _store = store;
-        Func<Task>[] duties =
-        [
-            ReviewAsync, () => RevokeRemovedAsync(cancel), () => RecordOwnMemberAsync(cancel),
-            () => _missed.UpdateAsync(Current, Store.HasLeader, cancel),
-        ];
-        await Task.WhenAll(duties.Select(duty => RepeatAsync(duty, cancel))).EndAsync();
+        Func<Task>[] duties = [ReviewAsync, () => RevokeRemovedAsync(cancel), () => RecordOwnMemberAsync(cancel)];
+        await Task.WhenAll([.. duties.Select(duty => RepeatAsync(duty, cancel)), FindMissedAsync(cancel)]).EndAsync();
     }
 
     public PeerRights RightsOf(ShownKey key)
@@ -110,6 +107,18 @@ public sealed class MemberRules : IPeerRules
         {
             await Task.Delay(_period, _time, cancel);
             await work();
+        }
+    }
+
+    /// <summary>The pause grows, because each question costs a handshake, and a cluster can lack a leader for days.</summary>
+    private async Task FindMissedAsync(CancellationToken cancel)
+    {
+        var pause = _period;
+        for (; ; )
+        {
+            await Task.Delay(pause, _time, cancel);
+            bool hasAsked = await _missed.UpdateAsync(Current, Store.HasLeader, cancel);
+            pause = hasAsked ? TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, _longestPause.Ticks)) : _period;
         }
     }
 

@@ -12,23 +12,32 @@ namespace Coreutil.Cluster.Access;
 /// <param name="listSeen">Returns the other members that this machine's fleetd has last seen.</param>
 internal sealed class MissedMembers(RosterFile file, TlsSettings tls, Func<Host[]> listSeen)
 {
+    // The last answer of each known member, by its key and URL. A failed question keeps it, because a snapshot may be on its way.
+    private Dictionary<(string Key, string PeerUrl), Host[]> _answers = [];
     private volatile Roster _roster = new([], isClosed: true);
 
     public Roster Roster => _roster;
 
-    /// <summary>Asks the others while there is no leader, and then until the own roster has all that they name.</summary>
-    public async Task UpdateAsync(Roster own, bool hasLeader, CancellationToken cancel)
+    /// <summary>
+    /// Asks the others while there is no leader, and then until the own roster has all that they name. Returns true if it has asked.
+    /// </summary>
+    public async Task<bool> UpdateAsync(Roster own, bool hasLeader, CancellationToken cancel)
     {
         if (hasLeader && _roster.Hosts.IsEmpty)
         {
-            return;
+            _answers = [];
+            return false;
         }
 
-        var known = own.Members.Concat(listSeen()).Where(host => host.Key != file.Own.Key && !HasRemoved(own, host));
-        var answers = await Task.WhenAll(known.DistinctBy(host => (host.Key, host.PeerUrl)).Select(host => AskAsync(host, cancel)));
-        var named = answers.SelectMany(members => members);
+        var known = own.Members.Concat(listSeen()).Where(host => host.Key != file.Own.Key && !HasRemoved(own, host)).DistinctBy(PlaceOf);
+        var answers = await Task.WhenAll(known.Select(async host => (PlaceOf(host), await AskAsync(host, cancel))));
+        _answers = answers.ToDictionary();
+        var named = _answers.Values.SelectMany(members => members);
         _roster = new(named.ExceptBy(own.Hosts.Values.Select(host => host.Key), host => host.Key), isClosed: true);
+        return true;
     }
+
+    private static (string Key, string PeerUrl) PlaceOf(Host member) => (member.Key, member.PeerUrl);
 
     private static bool HasRemoved(Roster own, Host host) => own.Hosts.Values.Any(entry => entry.IsRemoved && entry.Key == host.Key);
 
@@ -42,7 +51,7 @@ internal sealed class MissedMembers(RosterFile file, TlsSettings tls, Func<Host[
         }
         catch (Exception failure) when (ClusterStore.IsFailure(failure) || failure is TlsFilesException)
         {
-            return [];
+            return _answers.GetValueOrDefault(PlaceOf(member), []);
         }
     }
 }

@@ -71,7 +71,7 @@ public sealed partial class EtcdRoles(Action onReady, ILogger logger, TimeProvid
     {
         // etcd cannot read the files of root, so systemd puts a copy of the last seen members beside the roster.
         var others = roster.ListOtherMembers(Path.Join(Path.GetDirectoryName(joining.RosterFile), InstalledServices.SeenMembers));
-        var refill = new MemberRefill(roster, () => others, "setup", logger, time);
+        var refill = new MemberRefill(roster, () => others, "coreutil setup", logger, time);
         if (!RemovedMember.HasRunIn(config))
         {
             await RunMemberAsync(config, await refill.StartAsync(config, cancel), cancel);

@@ -23,6 +23,9 @@ public sealed class NodeMember(NodeRequest request)
     /// <summary>The ports for other members open with the first invitation or with the join.</summary>
     private bool IsAlone => Files.Address is null;
 
+    /// <summary>The beginning of each command that manages this node.</summary>
+    internal string Command => NodeRequest.CommandFor(request.DataDirectory);
+
     internal string StoreDirectory => Path.Combine(request.DataDirectory, "etcd");
 
     private string LocalIdFile => Path.Combine(request.DataDirectory, "local-id");

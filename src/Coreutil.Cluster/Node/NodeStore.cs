@@ -76,5 +76,5 @@ public sealed class NodeStore : IAsyncDisposable
         _running = await NewRefill().StartAsync(config, cancel);
     }
 
-    private MemberRefill NewRefill() => new(_member.Files.Roster!, () => _member.Files.OtherMembers, "node", _log, _time);
+    private MemberRefill NewRefill() => new(_member.Files.Roster!, () => _member.Files.OtherMembers, _member.Command, _log, _time);
 }

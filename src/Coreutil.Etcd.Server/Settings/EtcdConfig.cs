@@ -140,8 +140,8 @@ public sealed record EtcdConfig
     /// <summary>Null: every client that the peer port admits is a member.</summary>
     public IPeerRules? PeerRules { get; init; }
 
-    /// <summary>The command that manages this member, <c>setup</c> or <c>node</c>, for the advice in messages. Otherwise null.</summary>
-    public string? ManagingApplet { get; init; }
+    /// <summary>The command that manages this member, such as <c>coreutil setup</c>, for the advice in messages. Otherwise null.</summary>
+    public string? ManagingCommand { get; init; }
 
     /// <summary>Null: no key belongs to a unit.</summary>
     public IUnitKeyRules? UnitKeyRules { get; init; }

@@ -15,8 +15,8 @@ internal static partial class DivergenceRecord
     {
         string data = Path.GetFullPath(Path.Combine(config.EffectiveDataDirectory, "member"));
         string moveAside = config.WalDirectory.Length > 0 ? $"move {data} and the log aside" : $"move {data} aside";
-        var (keep, drop) = config.ManagingApplet is { } applet
-            ? ($"run 'coreutil {applet} restore --force' on its machine", $"{moveAside}, and start it")
+        var (keep, drop) = config.ManagingCommand is { } command
+            ? ($"run '{command} restore --force' on its machine", $"{moveAside}, and start it")
             : ("start it with --force-new-cluster", $"{moveAside}, run 'etcdctl member remove {memberId}' elsewhere, and add it again");
         return $"{HealthReport.CauseOfDivergence}. Shut it down first. "
             + $"To keep those writes and give up the newer ones of the others, {keep}. To give them up, {drop}";

@@ -34,7 +34,7 @@ public sealed class MissedMembersTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_member_is_missed_until_the_own_roster_has_its_key_also_as_a_removed_one()
+    public async Task A_member_is_missed_until_the_own_roster_has_its_key_or_has_removed_the_one_that_named_it()
     {
         var first = await _nodes.StartAsync(_nodes.Request("a"));
         var second = await _nodes.JoinAsync(first, "b");
@@ -51,6 +51,11 @@ public sealed class MissedMembersTests : IAsyncDisposable
         Assert.Equal([later.Id], await UpdateAsync(hasLeader: false, asked, own));
         Assert.Equal([later.Id], await UpdateAsync(hasLeader: true, asked, own));
         Assert.Empty(await UpdateAsync(hasLeader: true, asked, own, later with { State = removed }));
+
+        await UpdateAsync(hasLeader: false, asked, own);
+        await _nodes.StopAsync(first);
+        Assert.Equal([later.Id], await UpdateAsync(hasLeader: true, asked, own));
+        Assert.Empty(await UpdateAsync(hasLeader: true, asked with { State = removed }, own));
 
         async Task<string[]> UpdateAsync(bool hasLeader, params Host[] known)
         {

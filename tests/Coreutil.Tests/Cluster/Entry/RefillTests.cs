@@ -48,7 +48,8 @@ public sealed class RefillTests : IAsyncDisposable
         await _nodes.StopAsync(second);
         FlipLog(third);
 
-        Assert.Matches("CRC mismatch.* no majority of them.*'coreutil node restore'", await RefuseAsync(third));
+        string restore = $"'coreutil node --data-dir {third.DataDirectory} restore'";
+        Assert.Matches($"CRC mismatch.* no majority of them.*{restore}", await RefuseAsync(third));
         Assert.False(Directory.Exists($"{MemberOf(third)}.old-1"));
 
         // An interrupted refill has moved the data, and has removed the member.
