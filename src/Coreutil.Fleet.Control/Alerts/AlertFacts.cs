@@ -23,7 +23,7 @@ public sealed record AlertFacts(
     /// <summary>The units that an operation is stopping or starting, or will.</summary>
     public IReadOnlySet<string> Changing => field ??= FindChanging(Snapshot);
 
-    public string NameOf(string machineId) => NameOf(machineId, Snapshot);
+    public string NameOf(string machineId) => Snapshot.NameOf(machineId);
 
     /// <inheritdoc cref="Changing"/>
     internal static HashSet<string> FindChanging(RegistrySnapshot snapshot) =>
@@ -33,7 +33,4 @@ public sealed record AlertFacts(
         .. snapshot.Move?.Units ?? [],
         .. snapshot.Backups.Values.SelectMany(record => record.Run is { StopsUnits: true } run ? run.Units : []),
     ];
-
-    internal static string NameOf(string machineId, RegistrySnapshot snapshot) =>
-        snapshot.HostOf(machineId).Name is { Length: > 0 } name ? name : machineId;
 }

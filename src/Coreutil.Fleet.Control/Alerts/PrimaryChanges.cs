@@ -51,6 +51,6 @@ internal static class PrimaryChanges
         string verb = snapshot.Machines.ContainsKey(former.Machine) ? "logs" : "why";
         return AlertKind.PrimaryChanged.Of(service, cause, "fleetctl", verb, former.Unit).Alert;
 
-        string Place(KnownPrimary primary) => $"{primary.Unit} on {AlertFacts.NameOf(primary.Machine, snapshot)}";
+        string Place(KnownPrimary primary) => $"{primary.Unit} on {snapshot.NameOf(primary.Machine)}";
     }
 }

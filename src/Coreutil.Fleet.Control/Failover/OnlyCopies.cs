@@ -10,8 +10,7 @@ namespace Coreutil.Fleet.Failover;
 /// <summary>Finds the images and downloads that would have to come from their origin after the loss of a machine.</summary>
 internal sealed class OnlyCopies(RegistrySnapshot snapshot)
 {
-    private ILookup<string, OriginCopy> Copies =>
-        field ??= snapshot.Copies.Values.Where(copy => snapshot.Machines.ContainsKey(copy.Machine)).ToLookup(copy => copy.Origin);
+    private ILookup<string, OriginCopy> Copies => field ??= snapshot.ListPresentCopies().ToLookup(copy => copy.Origin);
 
     /// <summary>The units that have each origin on their machine.</summary>
     private ILookup<string, Job> Users => field ??= snapshot.Jobs.Values
@@ -43,7 +42,7 @@ internal sealed class OnlyCopies(RegistrySnapshot snapshot)
             if (!runsElsewhere && !takers.Any(taker => others.Any(copy => MayUse(taker, copy))))
             {
                 string reason = others is [] ? WhyNone(job, origin) : "the members' copy is not for that processor or that worker's token";
-                return $"{NameOf(home)} has the only copy of {origin} ({reason})";
+                return $"{snapshot.NameOf(home)} has the only copy of {origin} ({reason})";
             }
         }
 
@@ -66,8 +65,6 @@ internal sealed class OnlyCopies(RegistrySnapshot snapshot)
 
         // The unit's own machine fails before the others, which then only report that the origin is gone.
         var failed = Copies[origin.Key].Where(copy => copy.Failure is not null).MaxBy(copy => copy.Machine == job.TargetMachine);
-        return failed is null ? "no other member has copied it yet" : $"on {NameOf(failed.Machine)}, {failed.Failure}";
+        return failed is null ? "no other member has copied it yet" : $"on {snapshot.NameOf(failed.Machine)}, {failed.Failure}";
     }
-
-    private string NameOf(string machineId) => snapshot.HostOf(machineId).Name is { Length: > 0 } name ? name : machineId;
 }

@@ -73,7 +73,7 @@ public static class Survey
 
     private static string Describe(Operation reboot, RegistrySnapshot snapshot)
     {
-        var names = reboot.Pending.Select(step => snapshot.HostOf(step.Machine!).Name is { Length: > 0 } name ? name : step.Machine);
+        var names = reboot.Pending.Select(step => snapshot.NameOf(step.Machine!));
         string rest = reboot.Pending.IsEmpty ? "" : $", with {string.Join(", ", names)} to go";
         return $"{reboot.Phase}".ToLowerInvariant() + rest + (reboot.Reason is { } reason ? $": {reason.Text}" : "");
     }

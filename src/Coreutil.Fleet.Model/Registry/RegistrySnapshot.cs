@@ -166,6 +166,12 @@ public sealed record RegistrySnapshot
     /// <summary>Returns the version that a new unit gets, or null if the secret is not set.</summary>
     public SecretVersion? CurrentSecret(string name) => Secrets.GetValueOrDefault(name)?.Current;
 
+    /// <summary>Returns the copies of images and downloads on the machines that can hand them out.</summary>
+    public IEnumerable<OriginCopy> ListPresentCopies() => Copies.Values.Where(copy => Machines.ContainsKey(copy.Machine));
+
+    /// <summary>Returns the host name of a present or an absent machine, or else its ID.</summary>
+    public string NameOf(string machineId) => HostOf(machineId).Name is { Length: > 0 } name ? name : machineId;
+
     /// <summary>Returns what is known of the host of a present or an absent machine.</summary>
     public KnownHost HostOf(string id)
     {

@@ -27,12 +27,12 @@ internal sealed class MissingSecretRule : IAdmissionRule
             select new Violation(secret, $"{job.Name}: {SecretVersion.WhyMissing(secret)}", job.Name) { Weight = Weight.Always };
     }
 
-    /// <summary>A rollback needs no login for an image or a download of which the members have a copy.</summary>
+    /// <summary>A rollback needs no login for an image or a download of which a present member has a copy.</summary>
     private static IEnumerable<string> ListNeededLogins(ApplicationSettings unit, Proposal proposal)
     {
         bool usesCopies = proposal.IsRollback && Origin.Of(unit).All(HasCopy);
         return unit.Logins.Where(login => !usesCopies || login == unit.Backup?.Secret);
 
-        bool HasCopy(Origin origin) => proposal.Before.Copies.Values.Any(copy => copy.Origin == origin.Key && copy.Files is not []);
+        bool HasCopy(Origin origin) => proposal.Before.ListPresentCopies().Any(copy => copy.Origin == origin.Key && copy.Files is not []);
     }
 }

@@ -105,12 +105,18 @@ public sealed class OnlyCopiesTests
     }
 
     [Theory]
-    [InlineData(true, true, false)]
-    [InlineData(true, false, true)]
-    [InlineData(false, true, true)]
-    public void Only_a_rollback_to_a_copy_needs_no_secret_for_its_login(bool isRollback, bool hasCopy, bool isRefused)
+    [InlineData(true, "present", false)]
+    [InlineData(true, "failed", true)]
+    [InlineData(true, "lost", true)]
+    [InlineData(false, "present", true)]
+    public void Only_a_rollback_to_a_present_copy_needs_no_secret_for_its_login(bool isRollback, string copy, bool isRefused)
     {
-        Keep(hasCopy ? Copy : Copy with { Files = [], Failure = "no room" });
+        Keep(copy == "failed" ? Copy with { Files = [], Failure = "no room" } : Copy);
+        if (copy == "lost")
+        {
+            _cluster.Lose(Copy.Machine);
+        }
+
         var old = SketchedCluster.Unit("web", SketchedCluster.Container("", "ImageLogin=removed"), app: "shop");
         var proposal = new Proposal(_cluster.Registry, [old]) { Kind = ProposalKind.Deployment, App = "shop", IsRollback = isRollback };
 
