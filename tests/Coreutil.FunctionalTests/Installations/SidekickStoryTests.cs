@@ -36,15 +36,28 @@ public sealed class SidekickStoryTests
         Assert.DoesNotContain("/usr/bin/etcdctl", started, StringComparison.Ordinal);
         await first.UntilAsync($"[ \"$({Visits} | cut -d: -f1 | sort -u | xargs)\" = '10.0.0.1 10.0.0.2' ]");
 
-        // The keys have a time to live, so only their ExecStop= can have removed them by now.
-        await first.ShellAsync("cd /root; fleetctl stop instances/*");
-        await Task.WhenAll(hosts.Select(host => host.UntilAsync("[ -z \"$(docker ps -q)\" ]")));
+        await StopAsync(hosts);
         Assert.Equal("", await first.ShellAsync("etcdctl ls /services"));
         await first.UntilAsync("! nginx -t");
 
         await first.ShellAsync("fleetctl start app@9001 app-discovery@9001");
         await first.UntilAsync($"[ \"$({Visits} | cut -d: -f2 | xargs)\" = '9001 9001 9001 9001' ] && nginx -t");
         Assert.Equal("1\n", await first.ShellAsync("grep -c 'server .*:900' /etc/nginx/sites-enabled/app.conf"));
+    }
+
+    /// <summary>
+    /// Only its ExecStop= deletes a key. systemd ends the sidekick's loop after that, so the loop may set the key once more. It then stays
+    /// until its time to live is over.
+    /// </summary>
+    private static async Task StopAsync(NspawnHost[] hosts)
+    {
+        var first = hosts[0];
+        await first.StartInsideAsync("etcdctl watch --recursive --forever /services >/root/events");
+        await first.UntilAsync("[ -s /root/events ]");
+        await first.ShellAsync("cd /root; fleetctl stop instances/*");
+        await Task.WhenAll(hosts.Select(host => host.UntilAsync("[ -z \"$(docker ps -q)\" ]")));
+        await first.UntilAsync("cat /root/events >&2; [ $(grep -c '^.delete. /services/app900[01]$' /root/events) = 2 ]");
+        await first.ShellAsync("while [ -n \"$(etcdctl ls /services)\" ] && [ $SECONDS -le 65 ]; do sleep 1; done");
     }
 
     /// <summary>The first host has nginx, and a registry in which nginx stands in for the image of the units.</summary>
