@@ -213,6 +213,7 @@ soak() {
   case $target in
     crashes) COREUTIL_SOAK=1 COREUTIL_CRASH_ROUNDS=${rounds:-100} run_long '*EtcdCrashTests' '*.Etcd.WatchTests' ;;
     members) COREUTIL_CRASH_ROUNDS=${rounds:-1000} run_long '*.Cluster.RecoveryTests' ;;
+    lengthy) run_lengthy_tests ;;
     repetitions) run_repetitions ;;
     growth) COREUTIL_GROWTH_ROUNDS=${rounds:-3000} run_long '*.GrowthSoakTests' ;;
     footprint)
@@ -277,7 +278,7 @@ soak() {
         calm) COREUTIL_SOAK=1 COREUTIL_CALM_MINUTES=${minutes:-20} run_long '*.Failover.CalmTests' ;;
       esac ;;
     *) fail "soak has no target '$target'; targets: alerts archive backups calm crashes damage downgrade failover footprint growth \
-laptop matrix members memory outages postgres power rented repetitions restarts visitors" ;;
+laptop lengthy matrix members memory outages postgres power rented repetitions restarts visitors" ;;
   esac
 }
 
@@ -365,7 +366,7 @@ simulate() {
   esac
   [[ "$seeds $from" =~ ^[1-9][0-9]{0,8}\ [0-9]{1,9}$ ]] || fail "--seeds and --from need numbers, and at least one seed"
   [ "$target" = mistakes ] || say "to repeat this run: ./build.sh simulate --target $target --seeds $seeds --from $from"
-  export "${prefix}_SEEDS=$seeds" "${prefix}_FROM=$from" "${prefix}_CORES=$(nproc)"
+  export "${prefix}_SEEDS=$seeds" "${prefix}_FROM=$from" "${prefix}_CORES=$(nproc)" COREUTIL_LENGTHY=1
   if [ "$target" = user-nodes ]; then
     run_long '*.RandomUserOnNodesTests'
     return

@@ -16,6 +16,7 @@ seeds-user     simulate --target user --seeds 200; simulate --target user-nodes 
 seeds-input    fuzz --target template; fuzz --target snapshot; fuzz --target unitd; fuzz --target ingress
 seeds-systemd  fuzz --target scenarios --seed 1:120
 mistakes       simulate --target mistakes
+lengthy        soak --target lengthy
 repetitions    soak --target repetitions
 crashes        soak
 members        soak --target members

@@ -3,6 +3,7 @@
 #
 # The quick suite has the unit tests without [SystemTest] or [SlowTest], and the functional tests with [LoopbackTest] on the managed build.
 # The system suite has the other unit tests, and all functional tests on the native binary. So no test can fall between the two.
+# A test with [Lengthy] is skipped in both.
 
 unit_tests=Coreutil.Tests
 functional_tests=Coreutil.FunctionalTests
@@ -41,6 +42,16 @@ run_loopback_tests() { phase "end-to-end tests" on_managed_build run_tests "$fun
 
 run_system_unit_tests() { phase "other unit tests" with_early_tiering run_tests "$unit_tests" "${only_system[@]}"; }
 
+run_lengthy_tests() {
+  [ "$(id -u)" = 0 ] || fail "soak --target lengthy needs root, because it boots hosts with systemd"
+  begin_phases
+  prepare_system_suite
+  export COREUTIL_LENGTHY=1
+  with_early_tiering run_tests "$unit_tests" -trait Suite=Lengthy
+  run_tests "$functional_tests" -trait Suite=Lengthy
+  long_summary
+}
+
 # Runs the tests that repeat a path of another test, such as on a second store.
 run_repetitions() {
   [ "$(id -u)" = 0 ] || fail "soak --target repetitions needs root, because it boots hosts with systemd"
@@ -55,6 +66,7 @@ run_repetitions() {
 run_matching_tests() {
   [ $# = 2 ] || fail "give one pattern; join several with |"
   local unit functional quick upgrades needs_release=false
+  export COREUTIL_LENGTHY=1
   begin_phases
   build
   unit=$(matching_tests "$unit_tests" "$2")

@@ -103,6 +103,8 @@ Long tests:
       cut the power on ext4 and XFS after each changing command, and N times within it (needs root; PATTERN is as in deploy/xfs)
   soak --target damage [--cells PATTERN]
       flip, empty and delete each kind of file on one of three machines (needs root; PATTERN is as in roster.json/flip)
+  soak --target lengthy
+      run the tests for which CI has no time, such as the guides to production and to failover (needs root)
   soak --target repetitions
       run the system tests that repeat the path of another one, such as on a second store or engine (needs root)
   kubernetes

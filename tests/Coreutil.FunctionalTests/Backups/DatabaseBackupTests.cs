@@ -15,6 +15,7 @@ public sealed class DatabaseBackupTests(ITestOutputHelper output)
     private int _broken;
 
     [Fact]
+    [Lengthy]
     public async Task Each_copy_has_the_right_sum_and_all_acknowledged_rows() =>
         Assert.All(await CountCorrectCopiesAsync(pause: "30s", _rounds), correct => Assert.Equal(_rounds, correct));
 

@@ -7,6 +7,7 @@ namespace Coreutil.FunctionalTests.Backups;
 public sealed class VolumeMoveTests
 {
     [Fact]
+    [Lengthy]
     public async Task A_volume_moves_from_Docker_to_a_worker_with_Podman_and_comes_back_before_its_removal()
     {
         const string InDocker = "/var/lib/docker/volumes/shop-data/_data/log";

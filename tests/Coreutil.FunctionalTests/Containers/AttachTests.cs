@@ -67,6 +67,7 @@ public sealed class AttachTests
     }
 
     [Fact]
+    [Lengthy]
     public async Task A_stop_ends_a_container_that_has_outlived_dockerd_and_no_other()
     {
         await using var network = await HostNetwork.StartAsync();

@@ -57,6 +57,7 @@ public sealed class ImageLayerTests
         """;
 
     [Fact]
+    [Lengthy]
     public async Task A_machine_gets_its_own_platform_and_only_the_layers_that_it_lacks()
     {
         string[] setups = [Builder, EngineSetup.Docker, DockerWithContainerd, Podman];

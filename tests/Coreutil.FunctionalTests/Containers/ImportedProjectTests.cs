@@ -25,6 +25,7 @@ public sealed class ImportedProjectTests
         """;
 
     [Fact]
+    [Lengthy]
     public async Task A_service_keeps_its_data_through_a_kill_a_bad_release_and_a_new_image()
     {
         await using var network = await HostNetwork.StartAsync();

@@ -48,6 +48,7 @@ public sealed class GuideTests
     }
 
     [Fact]
+    [Lengthy]
     public async Task One_machine_grows_to_three_goes_to_production_and_comes_back_from_its_backups()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.GuideRoot);
@@ -109,6 +110,7 @@ public sealed class GuideTests
     }
 
     [Fact]
+    [Lengthy]
     public Task The_keys_of_fleet_are_protected() =>
         FollowAsync(1, network => network["n1"].ShellAsync($"useradd -m ann && {SetUp}"), "docs/reference/security.md");
 

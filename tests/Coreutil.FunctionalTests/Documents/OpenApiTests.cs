@@ -23,6 +23,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
+    [Lengthy]
     public async Task A_generated_client_deploys_an_application_and_rolls_it_back()
     {
         string modules = await NpmPackages.InstallAsync("@hey-api/openapi-ts@0.87.5", "typescript@5.9.3");

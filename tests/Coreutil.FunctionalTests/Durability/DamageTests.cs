@@ -39,6 +39,7 @@ public sealed class DamageTests
     ];
 
     [Fact]
+    [Lengthy]
     public async Task A_flipped_log_and_a_lost_file_of_a_tree_heal_and_a_crashed_database_waits_for_its_disk()
     {
         await using var site = await DamageSite.CreateAsync();

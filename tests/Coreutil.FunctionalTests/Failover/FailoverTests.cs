@@ -7,6 +7,7 @@ namespace Coreutil.FunctionalTests.Failover;
 public sealed class FailoverTests
 {
     [Fact]
+    [Lengthy]
     public async Task The_site_of_the_guide_keeps_its_rows_through_a_power_cut_a_reboot_and_two_mistakes()
     {
         await using var site = await CreateAsync();

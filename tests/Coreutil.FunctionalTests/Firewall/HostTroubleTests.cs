@@ -32,6 +32,7 @@ public sealed class HostTroubleTests
         """;
 
     [Fact]
+    [Lengthy]
     public async Task The_missing_rule_is_printed_and_the_platform_looks_after_itself()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.NetworkRoot);

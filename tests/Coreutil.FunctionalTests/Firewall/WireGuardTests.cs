@@ -9,6 +9,7 @@ public sealed class WireGuardTests
     private const string Visit = "curl -sf -m 5 -H 'Host: www.example.com' 203.0.113.1/status | grep n2";
 
     [Fact]
+    [Lengthy]
     public async Task The_guide_leaves_nothing_but_the_tunnel_between_the_machines_also_after_a_boot()
     {
         await using var network = await HostNetwork.StartAsync("203.0.113.254", NspawnHost.NetworkRoot);

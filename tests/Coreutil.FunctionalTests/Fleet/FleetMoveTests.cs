@@ -11,6 +11,7 @@ public sealed class FleetMoveTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
+    [Lengthy]
     public async Task A_registry_moves_to_etcd_3_and_back_without_disturbing_a_unit()
     {
         await using var cluster = await FleetCluster.StartAsync(_directory);

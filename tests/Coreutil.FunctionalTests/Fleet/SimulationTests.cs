@@ -6,6 +6,7 @@ namespace Coreutil.FunctionalTests.Fleet;
 public sealed class SimulationTests
 {
     [Fact]
+    [Lengthy]
     public async Task An_idle_fleet_sends_few_requests_and_a_change_costs_the_same_in_any_fleet()
     {
         string simulation = Path.Combine(Published.Root, "tests", "Coreutil.FleetSimulation", "bin", "Release", "net11.0", "Coreutil.FleetSimulation");

@@ -55,6 +55,7 @@ public sealed class PreviewTests
         "du -sck --exclude=etcd/member /var/lib/{docker,podman,fleet,private} /var/cache 2>/dev/null | tail -n 1 | cut -f1";
 
     [Fact]
+    [Lengthy]
     public async Task The_end_deletes_only_what_the_preview_has_created_also_on_a_machine_that_returns()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.WebRoot);

@@ -31,6 +31,7 @@ public sealed class RemoteSetupTests
     private static bool IsLongRun => TestSetting.Of("COREUTIL_SOAK", 0) == 1;
 
     [Fact]
+    [Lengthy]
     public async Task Hosts_form_a_cluster_through_cut_connections_and_never_a_second_one()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.NetworkRoot);

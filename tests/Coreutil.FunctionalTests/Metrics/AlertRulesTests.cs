@@ -6,6 +6,7 @@ public sealed class AlertRulesTests
     private static readonly string _cases = Path.Combine(Published.Root, "tests", "Coreutil.FunctionalTests", "Metrics", "alerts-test.yml");
 
     [Fact]
+    [Lengthy]
     public async Task Each_rule_fires_once_for_its_fault()
     {
         var tested = await Published.RunAsync(Prometheus.Find("promtool"), ["test", "rules", _cases], TimeSpan.FromMinutes(5));

@@ -7,6 +7,7 @@ namespace Coreutil.FunctionalTests.Operation;
 public sealed class UnattendedWorkerTests(ITestOutputHelper output)
 {
     [Fact]
+    [Lengthy]
     public async Task Five_workers_join_at_their_first_boot_and_one_moves_and_one_leaves()
     {
         await using var network = await HostNetwork.StartAsync();

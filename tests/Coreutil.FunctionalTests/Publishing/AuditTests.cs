@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 namespace Coreutil.FunctionalTests.Publishing;
 
 /// <summary><c>./build.sh audit</c> against a mock of POST /v1/query, written from the reference of OSV's API.</summary>
+[Lengthy]
 public sealed class AuditTests : IDisposable
 {
     private readonly HttpListener _listener = new();

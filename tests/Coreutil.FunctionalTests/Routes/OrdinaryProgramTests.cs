@@ -26,6 +26,7 @@ public sealed class OrdinaryProgramTests
     }
 
     [Fact]
+    [Lengthy]
     public async Task Django_in_production_accepts_its_form_also_while_the_checks_wait_in_the_queue()
     {
         await using var network = await HostNetwork.StartAsync(root: NspawnHost.WebRoot);

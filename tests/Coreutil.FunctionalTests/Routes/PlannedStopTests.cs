@@ -17,6 +17,7 @@ public sealed class PlannedStopTests : IAsyncDisposable
     [Theory]
     [InlineData("app@", "staff", "Instances=2")]
     [InlineData("app", "office", "Surge=true")]
+    [Lengthy]
     public async Task No_planned_operation_fails_a_visit_or_opens_the_protected_path(string unit, string protectedUnit, string line)
     {
         Assert.SkipUnless(IsLongRun || unit == "app@", LongRunOnly);

@@ -17,6 +17,7 @@ public sealed class LintTests : IDisposable
     [InlineData("check", ".ci/new", FaultyJavaScript, "no-undef")]
     [InlineData("check", "tests/new.py", "print(nonesuch)\n", "F821")]
     [InlineData("check", "new", "#!/usr/bin/python3\ndef double(number):\n    return 2 * number\n", "no-untyped-def")]
+    [Lengthy]
     public async Task A_faulty_new_script_fails(string verb, string file, string text, string rule)
     {
         _repository.Write(file, text);

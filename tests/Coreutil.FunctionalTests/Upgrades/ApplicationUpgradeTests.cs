@@ -69,6 +69,7 @@ public sealed class ApplicationUpgradeTests
     }
 
     [Fact]
+    [Lengthy]
     public async Task The_earlier_release_gets_its_records_back_from_a_downgrade_or_from_the_saved_ones()
     {
         await using var network = await EarlierRelease.StartNetworkAsync();

@@ -12,6 +12,7 @@ public sealed class ReleaseRuleTests
     private const string Refusal = "cannot work beside 0.4.0 on 10.0.0.9";
 
     [Fact]
+    [Lengthy]
     public async Task Setup_and_fleetd_wait_for_a_machine_of_an_old_release_and_stop_no_unit()
     {
         await using var network = await HostNetwork.StartAsync();

@@ -8,6 +8,7 @@ public sealed class RandomUserOnNodesTests(ITestOutputHelper output)
     private const int Moves = 5;
 
     [Fact]
+    [Lengthy]
     public async Task No_seed_loses_data_repeats_a_job_or_reports_a_false_success()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "network namespaces need root");

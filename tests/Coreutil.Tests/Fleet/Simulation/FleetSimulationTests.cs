@@ -90,6 +90,7 @@ public sealed class FleetSimulationTests(ITestOutputHelper output)
     [InlineData(nameof(Mistake.ForgetTheHold), 15)]
     [InlineData(nameof(Mistake.LoseAStart), 8)]
     [InlineData(nameof(Mistake.StartWithoutState), 2)]
+    [Lengthy]
     public void A_planted_mistake_is_detected(string name, int first) => AssertDetects(Enum.Parse<Mistake>(name), first);
 
     [Theory]

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Coreutil.Tests.Fleet.Simulation.Operations;
+using Coreutil.Tests.Shared;
 
 namespace Coreutil.Tests.Fleet.Simulation.Applications;
 
@@ -33,6 +34,7 @@ public sealed partial class ApplicationsSimulationTests(ITestOutputHelper output
     [InlineData("beside", nameof(Mistake.LoseAStart), 13)]
     [InlineData("secret", nameof(Mistake.KeepOldCredentials), 1)]
     [InlineData("moves", nameof(Mistake.ForgetRepairs), 5)]
+    [Lengthy]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first) =>
         _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first, SeedsAtMost);
 

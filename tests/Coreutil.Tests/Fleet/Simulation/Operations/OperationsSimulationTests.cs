@@ -1,3 +1,5 @@
+using Coreutil.Tests.Shared;
+
 namespace Coreutil.Tests.Fleet.Simulation.Operations;
 
 /// <summary>Simulates fleets with overlapping operations, each from one seed (../README.md).</summary>
@@ -34,6 +36,7 @@ public sealed class OperationsSimulationTests(ITestOutputHelper output)
     [InlineData("announced", nameof(Mistake.LoseAnAnnouncement), 1)]
     [InlineData("taken", nameof(Mistake.TakeAnAnnouncement), 1)]
     [InlineData("twice", nameof(Mistake.LetGoBeforeStopped), 15)]
+    [Lengthy]
     public void Each_invariant_detects_a_planted_mistake(string invariant, string name, int first) =>
         _seeds.AssertDetects(invariant, Enum.Parse<Mistake>(name), first, SeedsAtMost);
 

@@ -99,6 +99,7 @@ public sealed class RandomUserTests(ITestOutputHelper output)
     [InlineData(nameof(Mistake.KeepOldCredentials), "result:", 229)]
     [InlineData(nameof(Mistake.IgnoreConditions), "twice:", 6)]
     [InlineData(nameof(Mistake.LoseTheDisk), "silent:", 5)]
+    [Lengthy]
     public void The_user_detects_a_planted_mistake(string mistake, string fault, int first)
     {
         int caught = Enumerable.Range(first, SeedsAtMost)
