@@ -16,7 +16,7 @@ public static class FleetctlApplet
 {
     private const string Outline = """
         Begin: setup import deploy apps status logs dashboard
-        Change an application: secret rollback history scale restart run destroy
+        Change an application: secret rollback history scale restart run maintenance destroy
         Find a fault: why exec top forward alerts journal cat retry-certificate
         Data and jobs: data list-timers mark-done
         Machines: list-machines reboot drain undrain rebalance ssh forget-machine adopt
@@ -33,6 +33,7 @@ public static class FleetctlApplet
         $ fleetctl logs --app shop --since 12:00 --until 12:05 web
         $ fleetctl secret set shop-key key.txt
         $ fleetctl rollback --app shop
+        $ fleetctl maintenance --app shop on
         $ fleetctl scale --app shop web 3
         $ fleetctl exec -it --app shop db psql
         $ fleetctl forward --app shop db 15432
@@ -81,6 +82,7 @@ public static class FleetctlApplet
             LiveNames.Create(session),
             HistoryCommand.Create(session),
             RollbackCommand.Create(session),
+            MaintenanceCommand.Create(session),
             MarkDoneCommand.Create(session),
             SecretCommand.Create(session),
             RetryCertificateCommand.Create(session),

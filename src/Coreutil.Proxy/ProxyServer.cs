@@ -157,6 +157,7 @@ public sealed class ProxyServer : IAsyncDisposable
         {
             Drained = _backends.Drained,
             Settled = _backends.Settled,
+            InMaintenance = _ingress?.ListInMaintenance() ?? [],
             Totals = request.WithTotals && _ingress is not null ? _ingress.ReadTotals() : [],
             Unreachable = _backends.FindUnreachable(),
         };

@@ -11,7 +11,7 @@ namespace Coreutil.Fleet.Agent;
 /// </summary>
 internal sealed class ClaimedTimers(
     IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, RunEnds ends, string machineId, TimeProvider time,
-    ILogger log) : IRunKeeper
+    ILogger log) : ITimerKeeper
 {
     // The records as this machine has last seen them. They only tell when it is worth asking the store.
     private readonly Dictionary<string, RunRecord> _known = new(StringComparer.Ordinal);
@@ -35,14 +35,9 @@ internal sealed class ClaimedTimers(
 
     public async Task ObserveAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
-        if (open.Find(name) is { } run)
+        if (await IsRunningAsync(name, unit, cancel))
         {
-            if (await ends.OfStartAsync(unit.Triggered!, run, isStopping: false, cancel) is not { } ended)
-            {
-                return;
-            }
-
-            await FinishAsync(name, unit, ended, cancel);
+            return;
         }
 
         if (!_known.TryGetValue(name, out var record) || record.IsFarAhead(time.GetUtcNow()))
@@ -78,8 +73,33 @@ internal sealed class ClaimedTimers(
             await FinishAsync(name, unit, ended ?? run.Lose(RunEnds.Stopped), cancel);
         }
 
+        await BeforePauseAsync(name, unit, cancel);
+    }
+
+    public Task BeforePauseAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
         _known.Remove(name);
         _unanswered.Remove(name);
+        return Task.CompletedTask;
+    }
+
+    public Task ObservePausedAsync(string name, LocalUnit unit, CancellationToken cancel) => IsRunningAsync(name, unit, cancel);
+
+    /// <summary>Returns true while the open run continues, and records its end otherwise.</summary>
+    private async Task<bool> IsRunningAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        if (open.Find(name) is not { } run)
+        {
+            return false;
+        }
+
+        if (await ends.OfStartAsync(unit.Triggered!, run, isStopping: false, cancel) is not { } ended)
+        {
+            return true;
+        }
+
+        await FinishAsync(name, unit, ended, cancel);
+        return false;
     }
 
     /// <summary>Continues the record of another machine, boot or file.</summary>

@@ -8,8 +8,9 @@ using Coreutil.Fleet.Registry;
 namespace Coreutil.Fleet.Agent;
 
 /// <summary>
-/// The runs that this machine has claimed in this boot, and whose ends are not in the registry yet. Each is a file, so that the next fleetd
-/// can record the end. A job has a second file, its permit: the unit manager skips a start without it, and the run removes it.
+/// The runs that this machine has claimed in this boot or that outlast their timer, and whose ends are not in the registry yet. Each is a
+/// file, so that the next fleetd can record the end. A job has a second file, its permit: the unit manager skips a start without it, and
+/// the run removes it.
 /// </summary>
 /// <param name="boot">The identifier of this boot. Null: ask the kernel.</param>
 public sealed class OpenRuns(string directory, string? boot = null)

@@ -53,6 +53,14 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, RunSyncs sync
         return hasRun ? await EndAsync(service, run, state, isStopping, cancel) : Fail(run, NotStarted);
     }
 
+    /// <summary>Does the same for a run that was seen to begin. Without its timer, systemd forgets the times of a service at its end.</summary>
+    /// <inheritdoc cref="RunSyncs.ConfirmAsync" path="/param"/>
+    public async Task<UnitRun?> OfBegunAsync(string service, UnitRun run, bool isStopping, CancellationToken cancel)
+    {
+        var state = await ReadStateAsync(service, cancel);
+        return HasEnded(state) ? await EndAsync(service, run, state, isStopping, cancel) : null;
+    }
+
     /// <summary>Returns a success of the service after a timer's failed run, such as that of a start by hand, or null.</summary>
     public async Task<UnitRun?> FindRetryAsync(string service, UnitRun? run, string machineId, CancellationToken cancel)
     {

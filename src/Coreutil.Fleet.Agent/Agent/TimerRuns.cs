@@ -9,8 +9,8 @@ namespace Coreutil.Fleet.Agent;
 /// <c>Persistent=true</c> on the next machine catches up on a missed firing, and repeats none.
 /// </summary>
 internal sealed class TimerRuns(
-    IRegistry registry, IUnitManager manager, LocalUnits units, RunEnds ends, string machineId, TimeProvider time)
-    : IRunKeeper
+    IRegistry registry, IUnitManager manager, LocalUnits units, OpenRuns open, RunEnds ends, string machineId, TimeProvider time)
+    : ITimerKeeper
 {
     /// <summary>The next time can change without a firing, for example when somebody starts the service.</summary>
     private static readonly TimeSpan _readPeriod = TimeSpan.FromMinutes(1);
@@ -24,14 +24,19 @@ internal sealed class TimerRuns(
     {
         _known.Remove(name);
         var saved = unit.IsPersistent ? (await ReadTimesAsync(name, cancel)).Last : null;
-        var record = await registry.ChangeRunsAsync(
-            name, found => found.Abandon().WithSaved(saved, machineId).Rewind(time.GetUtcNow()).Begin(saved ?? time.GetUtcNow()), cancel);
+        await ObservePausedAsync(name, unit, cancel);
+        var running = open.Find(name);
+        var record = await registry.ChangeRunsAsync(name, TakeOver, cancel);
+        open.Remove(name);
         if (unit.IsPersistent && (record?.Mark ?? record?.Since) is { } last)
         {
             manager.SetLastTrigger(name, last);
         }
 
         await units.LaunchAsync(name, cancel);
+
+        RunRecord TakeOver(RunRecord found) => (found.Last == running ? found : found.Abandon())
+            .WithSaved(saved, machineId).Rewind(time.GetUtcNow()).Begin(saved ?? time.GetUtcNow());
     }
 
     public async Task ObserveAsync(string name, LocalUnit unit, CancellationToken cancel)
@@ -52,6 +57,39 @@ internal sealed class TimerRuns(
         }
 
         _known.Remove(name);
+        await FinishOpenRunAsync(name, unit, isStopping: true, cancel);
+    }
+
+    public async Task BeforePauseAsync(string name, LocalUnit unit, CancellationToken cancel)
+    {
+        await RecordAsync(name, unit, isStopping: false, cancel);
+        var run = _known.GetValueOrDefault(name).Record?.Last;
+        if (run is { Result: RunResult.Running } && run.Machine == machineId && await ends.HasBegunAsync(unit.Triggered!, run, cancel))
+        {
+            _known.Remove(name);
+            open.Add(name, run);
+            return;
+        }
+
+        await BeforeStopAsync(name, unit, cancel);
+    }
+
+    public Task ObservePausedAsync(string name, LocalUnit unit, CancellationToken cancel) =>
+        FinishOpenRunAsync(name, unit, isStopping: false, cancel);
+
+    private async Task FinishOpenRunAsync(string name, LocalUnit unit, bool isStopping, CancellationToken cancel)
+    {
+        if (open.Find(name) is not { } run)
+        {
+            return;
+        }
+
+        var ended = await ends.OfBegunAsync(unit.Triggered!, run, isStopping, cancel);
+        if (ended is not null || isStopping)
+        {
+            await registry.ChangeRunsAsync(name, found => found.With(ended ?? run.Lose(RunEnds.Stopped)), cancel);
+            open.Remove(name);
+        }
     }
 
     private async Task RecordAsync(string name, LocalUnit unit, bool isStopping, CancellationToken cancel)

@@ -20,6 +20,16 @@ internal interface IRunKeeper
     Task BeforeStopAsync(string name, LocalUnit unit, CancellationToken cancel);
 }
 
+/// <summary>A timer's stop does not end the run of its service, so such a run stays among the <see cref="OpenRuns"/>.</summary>
+internal interface ITimerKeeper : IRunKeeper
+{
+    /// <summary>Takes the place of <see cref="IRunKeeper.BeforeStopAsync"/> if only the timer stops, and stays loaded.</summary>
+    Task BeforePauseAsync(string name, LocalUnit unit, CancellationToken cancel);
+
+    /// <summary>Called for such a timer in place of <see cref="IRunKeeper.ObserveAsync"/>. It records the end of the open run.</summary>
+    Task ObservePausedAsync(string name, LocalUnit unit, CancellationToken cancel);
+}
+
 /// <summary>Starts units, and keeps the runs of jobs and timers in the registry.</summary>
 public sealed class UnitRuns
 {
@@ -39,7 +49,7 @@ public sealed class UnitRuns
         (_manager, _units, _failures) = (manager, units, new(log));
         var ends = new RunEnds(manager, open, new(worker, units, time), time);
         _jobs = new JobRuns(registry, units, open, ends, machineId, time, log);
-        _timers = new TimerRuns(registry, manager, units, ends, machineId, time);
+        _timers = new TimerRuns(registry, manager, units, open, ends, machineId, time);
         _claimedTimers = new ClaimedTimers(registry, manager, units, open, ends, machineId, time, log);
     }
 
@@ -58,18 +68,26 @@ public sealed class UnitRuns
     /// <summary>Records the end of a run, and fires a timer that is due. A failure is logged, and the next call tries again.</summary>
     public async Task ObserveAsync(string name, LocalUnit unit, CancellationToken cancel)
     {
-        if (unit.IsStarted && KeeperOf(name, unit) is { } keeper)
+        Func<Task>? observe = KeeperOf(name, unit) switch
         {
-            using var turn = await _turns.TakeAsync(cancel);
-            if (ReferenceEquals(_units.Current.GetValueOrDefault(name), unit))
-            {
-                await TryAsync(name, () => keeper.ObserveAsync(name, unit, cancel));
-            }
+            { } keeper when unit.IsStarted => () => keeper.ObserveAsync(name, unit, cancel),
+            ITimerKeeper keeper when !unit.IsLaunched => () => keeper.ObservePausedAsync(name, unit, cancel),
+            _ => null,
+        };
+        if (observe is null)
+        {
+            return;
+        }
+
+        using var turn = await _turns.TakeAsync(cancel);
+        if (ReferenceEquals(_units.Current.GetValueOrDefault(name), unit))
+        {
+            await TryAsync(name, observe);
         }
     }
 
     /// <summary>Records the runs of the unit and of its timers. A failure is logged, and leaves their results unknown.</summary>
-    public async Task BeforeStopAsync(string name, CancellationToken cancel)
+    public async Task BeforeStopAsync(string name, bool staysLoaded, CancellationToken cancel)
     {
         if (_units.Current.GetValueOrDefault(name) is { IsPersistent: true, IsLaunched: true } timer && KeeperOf(name, timer) == _timers)
         {
@@ -82,7 +100,9 @@ public sealed class UnitRuns
             if (_units.Current.GetValueOrDefault(owner) is { } unit && KeeperOf(owner, unit) is { } keeper)
             {
                 using var turn = await _turns.TakeAsync(cancel);
-                await TryAsync(owner, () => keeper.BeforeStopAsync(owner, unit, cancel));
+                await TryAsync(owner, () => keeper is ITimerKeeper paused && owner == name && staysLoaded
+                    ? paused.BeforePauseAsync(owner, unit, cancel)
+                    : keeper.BeforeStopAsync(owner, unit, cancel));
             }
         }
     }

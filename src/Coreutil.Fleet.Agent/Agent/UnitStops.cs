@@ -66,7 +66,7 @@ public sealed class UnitStops(
             units.Interrupt(StartedAgainAfter(name), waitFor: name);
         }
 
-        await runs.BeforeStopAsync(name, cancel);
+        await runs.BeforeStopAsync(name, staysLoaded: true, cancel);
         await publisher.Kills.ExpectAsync(GroupOf(name), unloaded: null, cancel);
         await manager.StopAsync(name, cancel);
         units.SetLaunched(name, isLaunched: false);
@@ -98,7 +98,7 @@ public sealed class UnitStops(
 
         if (watch.IsLive)
         {
-            await runs.BeforeStopAsync(name, cancel);
+            await runs.BeforeStopAsync(name, staysLoaded: false, cancel);
             await publisher.Kills.ExpectAsync(GroupOf(name), unloaded: name, cancel);
         }
 

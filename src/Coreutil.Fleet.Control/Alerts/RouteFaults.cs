@@ -18,7 +18,7 @@ internal static class RouteFaults
         var steps = snapshot.OpenDeployments.SelectMany(deployment => deployment.Plan.Steps);
         var created = steps.Where(step => step is { From: null, Renames: null }).Select(step => step.Unit).ToHashSet();
         MachineState[] ingresses = [.. snapshot.Machines.Values.Where(machine => machine.Ingress is not null)];
-        foreach (var routed in table.Routes)
+        foreach (var routed in table.Routes.Where(routed => !table.IsInMaintenance(routed)))
         {
             // A route has no visitors before the end of its first deployment.
             bool isNew = routed.Units.All(job => created.Contains(job.Name));

@@ -69,6 +69,7 @@ internal static class UnitFaults
     private static IEnumerable<Fault> FindOverdue(AlertFacts facts) =>
         from timer in facts.Snapshot.Jobs.Values
         where timer is { TargetState: TargetState.Launched, Requirements.Triggered: not null, Runs.Last.Result: RunResult.Running }
+        where facts.Snapshot.ClosedSince(timer.App) is null
         let started = timer.Runs.Last!.Started
         where facts.Now - started >= _shortestOverdue && facts.Snapshot.Machines.ContainsKey(timer.Runs.Last!.Machine)
         where TimerSchedule.Read(timer.Name, new(UnitText.Read(timer.Unit.Text))).FindRepetition(started, MissedFirings) <= facts.Now

@@ -47,6 +47,9 @@ public interface IOperationsApi
     /// <summary>Begins the removal of an application or a preview. Repeat the request until that has ended.</summary>
     Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel);
 
+    /// <summary>Closes an application, or opens it again. The overview shows when its ingresses and timers have followed.</summary>
+    Task<MaintenanceChange> SetMaintenanceAsync(string app, bool isClosed, CancellationToken cancel);
+
     /// <summary>Returns the launched units that do not work, and will not without a further command.</summary>
     Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel);
 
@@ -125,6 +128,9 @@ public sealed record DeployRequest(ImmutableArray<DeployFile> Files, DeployPace 
 /// <param name="Id">Null while an engine of the previous release may lead, which would not remove the application.</param>
 public sealed record AppEntry(string Name, ImmutableArray<string> Units, Preview? Preview = null, string? Id = null);
 
+/// <param name="HasChanged">False if the application was in that state already.</param>
+public sealed record MaintenanceChange(bool HasChanged);
+
 /// <param name="Warnings">Names each machine that has not deleted its data yet.</param>
 public sealed record PreviewEnd(bool IsRemoved, string[] Warnings);
 
@@ -160,6 +166,7 @@ public sealed record MoveReport(
 [JsonSerializable(typeof(Verdict))]
 [JsonSerializable(typeof(AppEntry[]))]
 [JsonSerializable(typeof(PreviewEnd))]
+[JsonSerializable(typeof(MaintenanceChange))]
 [JsonSerializable(typeof(Cancellation))]
 [JsonSerializable(typeof(QueuedCommand[]))]
 [JsonSerializable(typeof(Shortfall[]))]

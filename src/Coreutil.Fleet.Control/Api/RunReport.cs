@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Scheduling;
 using Coreutil.Units.Files;
@@ -16,6 +17,10 @@ public sealed record RunReport(
 {
     /// <summary>Why the machine cannot load the unit, if waiting is useless, or why a timer cannot fire.</summary>
     public string? Obstacle { get; init; }
+
+    /// <summary>The timer only delays the start of a service that never ends.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool StartsDaemon { get; init; }
 
     /// <summary>Returns null for a template, and for a unit that is neither a job nor a timer.</summary>
     internal static RunReport? Of(Job job, ClusterState state)
@@ -51,6 +56,7 @@ public sealed record RunReport(
             isStarted && obstacle is null ? runs.Next : null, runs.Skipped, runs.LastSkipped)
         {
             Obstacle = obstacle,
+            StartsDaemon = state.Jobs.GetValueOrDefault(job.Requirements.Triggered ?? "") is { } service && RunningJobs.IsDaemon(service),
         };
     }
 }

@@ -69,7 +69,7 @@ public static class Readiness
             return run?.Result == RunResult.Succeeded ? null : run?.Outcome ?? "has not begun yet";
         }
 
-        if (job.TargetState == TargetState.Loaded || HasEndedWell(state, job, published))
+        if (job.TargetState == TargetState.Loaded || state.IsPaused(job) || HasEndedWell(state, job, published))
         {
             return null;
         }
@@ -160,7 +160,7 @@ public static class Readiness
     {
         null when state.NoteOf(job, machineId) is { IsFinal: true } note => note.Text,
         { State: { Loading: LoadStatus.BadSetting or LoadStatus.Error } unit } => $"cannot be loaded ({unit.LoadState})",
-        _ when job.TargetState != TargetState.Launched => null,
+        _ when job.TargetState != TargetState.Launched || state.IsPaused(job) => null,
         _ when job.Application.IsJob => job.OnlyRun is { Result: RunResult.Failed or RunResult.Unknown } run ? run.Outcome : null,
 
         // A stop can fail too, as that of a destroyed unit with the same file. The start is then still to come.

@@ -25,6 +25,8 @@ public sealed record ClusterOverview(ImmutableArray<MachineRow> Machines, Immuta
 
     public IReadOnlyList<HaltedDrain>? HaltedDrains { get; init; }
 
+    public ClosedApp[] Maintenance { get => field ?? []; init; }
+
     /// <summary>The progress of a reboot that is under way or has ended lately, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Reboot { get; init; }

@@ -20,6 +20,15 @@ public sealed record RouteRow(string Url, string Service, int Healthy, DateTimeO
 
     /// <summary>Names the instances that an ingress cannot reach, and the checks that prove little.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
+
+    /// <summary>Its application is closed. The other facts then tell how it would be served.</summary>
+    public bool IsInMaintenance { get; init; }
+
+    /// <summary>The machines whose ingress has closed it for maintenance.</summary>
+    public string[] ClosedBy { get => field ?? []; init; }
+
+    /// <summary>Those of them that still have earlier requests under way.</summary>
+    public string[] FinishingOn { get => field ?? []; init; }
 }
 
 /// <param name="Error">Why the ingress does not serve, or null.</param>
@@ -47,6 +56,9 @@ internal static class RouteRows
         bool hasAcme = ingresses.Exists(machine => machine.Ingress?.HasAcme == true);
         var closed = ingresses.SelectMany(machine => machine.Ingress!.Report?.Closed ?? [])
             .ToLookup(one => one.Address, one => RouteRow.ClosedPrefix + one.Reason);
+        var closings = ingresses
+            .SelectMany(machine => machine.Ingress!.Report?.InMaintenance ?? [], (machine, route) => (Machine: machine.Id, Route: route))
+            .ToLookup(one => one.Route.Address);
         return [.. table.Addresses.OrderBy(one => one.Route.Address, StringComparer.Ordinal).Select(RowOf)];
 
         RouteRow RowOf(RoutedService routed)
@@ -56,13 +68,18 @@ internal static class RouteRows
             var healthy = table.FindHealthy(units);
             var record = route.IsSecure ? snapshot.Certificates.GetValueOrDefault(route.Host) : null;
             bool lacksSource = route.IsSecure && !hasAcme && secrets[route.Host] is null;
-            var serving = ingresses.Where(machine => Serves(machine.Ingress!, route, record, presumed));
+            bool isInMaintenance = table.IsInMaintenance(routed);
+            string[] closedBy = [.. closings[route.Address].Select(one => one.Machine)];
+            var serving = ingresses.Where(machine => Serves(machine.Ingress!, route, record, presumed)).Select(machine => machine.Id);
             var ofInstances = presumed.SelectMany(state => WarningsOf(state, units[0].Service, warnings));
             bool lacksPrimary = presumed is [] && units.SelectMany(job => snapshot.StatesOf(job.Name)).Any(state => state.IsStandby);
             ofInstances = lacksPrimary ? ["standbys do not count, and no healthy instance passes CheckPrimary="] : ofInstances;
             return new($"{route}", units[0].Service, healthy.Length, record?.Expires, lacksSource ? NoSource : ErrorOf(route.Host, record))
             {
-                ServedBy = [.. serving.Select(machine => machine.Id)],
+                ServedBy = [.. isInMaintenance ? serving : serving.Except(closedBy)],
+                IsInMaintenance = isInMaintenance,
+                ClosedBy = closedBy,
+                FinishingOn = [.. closings[route.Address].Where(one => one.Route.HasRequests).Select(one => one.Machine)],
                 Warnings = [.. closed[route.Address].Union(ofInstances)],
             };
         }

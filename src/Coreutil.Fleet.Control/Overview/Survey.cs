@@ -44,6 +44,7 @@ public static class Survey
             OtherDeployments = [.. snapshot.Deployments.Values.SkipLast(1).Where(one => !one.Progress.IsOver).Select(one => one.Summary)],
             Deployments = snapshot.Deployments.Values.Select(deployment => deployment.Summary),
             HaltedDrains = HaltedDrain.Among(snapshot.Drains),
+            Maintenance = ClosedApp.Among(snapshot),
             Reboot = snapshot.LastReboot is { } reboot ? Describe(reboot, snapshot) : null,
         };
     }
@@ -149,7 +150,7 @@ public static class Survey
         var shown = new HashSet<(string Unit, string Machine)>();
         foreach (var job in snapshot.Jobs.Values.Where(job => !UnitName.IsTemplate(job.Name)))
         {
-            bool isWanted = job.TargetState == TargetState.Launched;
+            bool isWanted = job.TargetState == TargetState.Launched && !cluster.IsPaused(job);
             string[] places = job.TargetMachine is { } target ? [target] : [.. globals[job.Name]];
             if (places.Length == 0)
             {

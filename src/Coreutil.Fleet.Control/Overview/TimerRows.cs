@@ -12,6 +12,11 @@ internal sealed class TimerRows(ClusterState cluster)
 
     public UnitRow WithRuns(UnitRow row, Job job)
     {
+        if (row.State == UnitRow.Stopped && cluster.IsPaused(job))
+        {
+            return row with { Detail = "paused for maintenance" };
+        }
+
         if (row.State == UnitRow.Running && TimerObstacles.Find(job, cluster) is { } obstacle)
         {
             return row with { State = UnitRow.Unready, Detail = obstacle };

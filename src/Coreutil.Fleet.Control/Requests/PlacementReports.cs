@@ -55,6 +55,11 @@ public static class PlacementReports
     /// <summary>Returns what the first machine of the unit waits for that does, or null.</summary>
     private static string? ExplainWait(ClusterState state, Job job)
     {
+        if (state.IsPaused(job))
+        {
+            return $"it pauses for maintenance, until {ClosedApp.HintToOpen(job.App!)}";
+        }
+
         var board = new Board(state);
         foreach (string machineId in board.MachinesOf(job).Where(state.Machines.ContainsKey))
         {

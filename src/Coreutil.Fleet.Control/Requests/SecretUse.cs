@@ -48,6 +48,11 @@ internal sealed record SecretUse(string Secret, string Reader, Func<byte[], stri
             yield return new(users, $"RoutePassword= of {job.Service}", RoutePasswords.Check) { CheckNew = RoutePasswords.CheckNew };
         }
 
+        if (settings.Site.ErrorPage is { } page)
+        {
+            yield return Parsing(page, $"RouteErrorPage= of {job.Service}", ErrorPage.Parse);
+        }
+
         // An ingress reads no certificate for an unloaded unit.
         if (settings.RouteCertificate is { } pem && job.TargetState != TargetState.Inactive)
         {

@@ -111,7 +111,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
     private static bool HasSameOperations(ClusterState one, ClusterState other) =>
         ReferenceEquals(one.Move, other.Move) && one.Drains == other.Drains && one.Restarts.SequenceEqual(other.Restarts)
         && one.Preparations == other.Preparations && StickyUnitsOf(one).SequenceEqual(StickyUnitsOf(other))
-        && TrialsOf(one).SequenceEqual(TrialsOf(other))
+        && TrialsOf(one).SequenceEqual(TrialsOf(other)) && one.ClosedApps.SequenceEqual(other.ClosedApps)
         && one.DataRuns.Where(run => run.StopsUnits).SequenceEqual(other.DataRuns.Where(run => run.StopsUnits));
 
     private static IEnumerable<int> TrialsOf(ClusterState state) => RouteTrials.FindTrying(state).Select(deployment => deployment.Number);

@@ -68,7 +68,7 @@ public sealed record ApplicationSettings
 
     /// <summary>The secrets that only the ingresses read.</summary>
     public IEnumerable<string> RouteSecrets =>
-        new[] { RouteCertificate, Site.Password }.OfType<string>().Where(name => name != SiteSettings.InvalidPassword);
+        new[] { RouteCertificate, Site.Password, Site.ErrorPage }.OfType<string>().Where(name => name != SiteSettings.InvalidPassword);
 
     /// <summary>The hash of the file without the versions of its secrets, if the unit is a job. Each such file runs once.</summary>
     public string? OnceHash { get; private init; }
@@ -260,6 +260,7 @@ public sealed record ApplicationSettings
         {
             Password = password == SiteSettings.NoPassword ? null : password,
             IsOpenOnPurpose = password == SiteSettings.NoPassword,
+            ErrorPage = section.One(XFleetTable.RouteErrorPage),
             Compresses = section.One(XFleetTable.RouteCompression) == true,
             HasAffinity = section.One(XFleetTable.RouteAffinity) == true,
             Headers = section.All(XFleetTable.RouteHeader),

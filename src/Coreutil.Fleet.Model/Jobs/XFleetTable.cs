@@ -299,6 +299,13 @@ public static class XFleetTable
         NeedsCoreutil = _ => true,
     });
 
+    public static XFleetSetting<string> RouteErrorPage { get; } = Add<string>(new("RouteErrorPage", SecretName)
+    {
+        Expected = "the name of a secret: store the page with 'fleetctl secret set NAME FILE'",
+        Needs = Route,
+        NeedsCoreutil = _ => true,
+    });
+
     public static XFleetSetting<string> RouteRedirect { get; } = Add<string>(new("RouteRedirect", Routes.Route.ParseHost)
     {
         Expected = "a host such as www.example.com",

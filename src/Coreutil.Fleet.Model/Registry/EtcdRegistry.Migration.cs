@@ -55,7 +55,9 @@ public sealed partial class EtcdRegistry
             }
 
             // After the next upgrade, an unfinished end would destroy the units that 0.7.0 has deployed meanwhile.
-            await ChangeAppAsync(app.Name, found => found is null ? null : found with { Previews = [], State = AppState.Live }, cancel);
+            // A maintenance would close the site again, although 0.7.0 has opened it.
+            await ChangeAppAsync(
+                app.Name, found => found is null ? null : found with { Previews = [], State = AppState.Live, ClosedSince = null }, cancel);
         }
 
         await TryDeleteAsync(paths.EngineVersion, new(PrevValue: LastingBar.ToString(CultureInfo.InvariantCulture)), cancel);

@@ -172,6 +172,9 @@ public sealed record RegistrySnapshot
     /// <summary>Returns the host name of a present or an absent machine, or else its ID.</summary>
     public string NameOf(string machineId) => HostOf(machineId).Name is { Length: > 0 } name ? name : machineId;
 
+    /// <inheritdoc cref="AppRecord.ClosedSince"/>
+    public DateTimeOffset? ClosedSince(string? app) => app is null ? null : Apps.GetValueOrDefault(app)?.ClosedSince;
+
     /// <summary>Returns what is known of the host of a present or an absent machine.</summary>
     public KnownHost HostOf(string id)
     {

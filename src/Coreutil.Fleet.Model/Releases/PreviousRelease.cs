@@ -32,6 +32,9 @@ public static class PreviousRelease
     /// </summary>
     public static bool RefusesCheckNone(string version) => Has(version);
 
+    /// <summary>True if the ingress and the timers of this version would go on during a maintenance.</summary>
+    public static bool LacksMaintenance(string version) => Has(version);
+
     /// <summary>True if a member of this version would admit workers, and give them units, without the limits of their token.</summary>
     public static bool IgnoresGrants(string version) => Has(version);
 

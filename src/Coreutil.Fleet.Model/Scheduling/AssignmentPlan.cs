@@ -63,7 +63,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// <summary>
     /// A restart stops its unit only through the orders of the machine. The desired state stays "launched", so the unit starts again as
     /// soon as the restart goes on or is gone. The dependents keep their orders, because the agent starts them only after the unit.
-    /// A timer, socket or path is only loaded too while its service is not on the machine.
+    /// A timer, socket or path is only loaded too while its service is not on the machine, and a timer during a maintenance.
     /// </summary>
     private static ImmutableArray<Job> UnitsOn(string machineId, Board board, ClusterState state)
     {
@@ -72,7 +72,8 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
         var units = board.UnitsOn(machineId).Where(job => !state.KeepsUnloaded(job, machineId));
         return [.. units.Select(job => IsHeld(job) && !job.IsStopped ? job with { TargetState = TargetState.Loaded, StopId = null } : job)];
 
-        bool IsHeld(Job job) => stopped.Contains(job.Name) || Ties.FindAbsentService(job, machineId, state, board) is not null;
+        bool IsHeld(Job job) =>
+            stopped.Contains(job.Name) || state.IsPaused(job) || Ties.FindAbsentService(job, machineId, state, board) is not null;
     }
 
     /// <summary>

@@ -5,6 +5,7 @@ using Coreutil.Fleet.Machines;
 using Coreutil.Fleet.Registry;
 using Coreutil.Fleet.Registry.Data;
 using Coreutil.Fleet.Registry.Records;
+using Coreutil.Units.Files;
 
 namespace Coreutil.Fleet.Scheduling;
 
@@ -73,6 +74,9 @@ public sealed record ClusterState(
     /// <inheritdoc cref="RegistrySnapshot.FindPreviewOf"/>
     public Func<Job, Preview?> FindPreviewOf { get; init; } = _ => null;
 
+    /// <summary>The sorted names of the applications that are closed for maintenance.</summary>
+    public ImmutableArray<string> ClosedApps { get; init; } = [];
+
     /// <summary>The only machine for the old and the new unit of each rename under way.</summary>
     public ImmutableDictionary<string, string> Handovers { get; init; } = ImmutableDictionary<string, string>.Empty;
 
@@ -103,10 +107,15 @@ public sealed record ClusterState(
             Tickets = snapshot.Tickets,
             FindPreviewOf = snapshot.Previews.IsEmpty ? _ => null : snapshot.FindPreviewOf,
             Handovers = HandoversOf(steps),
+            ClosedApps = [.. snapshot.Apps.Values.Where(app => app.ClosedSince is not null).Select(app => app.Name)],
         };
     }
 
     public bool IsOfPreview(Job job) => FindPreviewOf(job) is not null;
+
+    /// <summary>True for a launched timer of an application in maintenance. It keeps its desired state, and is only loaded meanwhile.</summary>
+    public bool IsPaused(Job job) =>
+        job is { TargetState: TargetState.Launched, App: { } app } && ClosedApps.Contains(app) && UnitName.Suffix(job.Name) == "timer";
 
     /// <summary>
     /// Returns the cluster for callers that do not know the engine's late machines. Every absent machine with published states counts as late.

@@ -30,7 +30,7 @@ internal static class AppsCommand
         var columns = new Dictionary<string, Func<AppEntry, string>>
         {
             ["app"] = app => app.Name,
-            ["state"] = app => StateOf(app.Preview, [.. units[app.Name]], deployments[app.Name]),
+            ["state"] = app => StateOf(app.Preview, [.. units[app.Name]], deployments[app.Name], IsClosed(app)),
             ["running"] = app => $"{units[app.Name].Count(unit => unit.CountsAs(UnitRow.Running))}/{units[app.Name].Count()}",
             ["release"] = app => ListCommand.OrDash($"{ReleaseOf(app)?.Number}"),
             ["commit"] = app => ListCommand.OrDash(ReleaseOf(app)?.Plan.Commit),
@@ -49,13 +49,15 @@ internal static class AppsCommand
         context.Error.Note(stopped.Select(preview => $"the {PreviewStops.Describe(preview, "has stopped")}"));
         return code;
 
+        bool IsClosed(AppEntry app) => overview?.Maintenance.Any(closed => closed.App == app.Name) == true;
+
         IEnumerable<string> AddressesOf(AppEntry app) => app.Units.SelectMany(unit => routes[Instance.ServiceOf(unit)]).Distinct();
 
         Deployment? ReleaseOf(AppEntry app) =>
             deployments[app.Name].LastOrDefault(one => one is { Progress.Phase: OperationPhase.Done, Plan.Secret: null });
     }
 
-    private static string StateOf(Preview? preview, UnitRow[] units, IEnumerable<Deployment> deployments)
+    private static string StateOf(Preview? preview, UnitRow[] units, IEnumerable<Deployment> deployments, bool isClosed)
     {
         int running = units.Count(unit => unit.CountsAs(UnitRow.Running));
         return deployments.LastOrDefault()?.Progress switch
@@ -64,6 +66,7 @@ internal static class AppsCommand
             _ when preview is { Stop: not null } => "stopped",
             { IsOver: false } => "deploying",
             { Phase: OperationPhase.Halted } => "halted",
+            _ when isClosed => "maintenance",
             _ when units.Length == 0 => "stopped",
             _ when running == units.Length => "running",
             _ => running == 0 ? "down" : "degraded",

@@ -79,6 +79,7 @@ internal sealed partial class StatusOverview(AppOption app)
                 Routes = overview.Routes?.Where(route => only.Contains(route.Service)).ToList(),
                 Deployment = last?.Summary ?? "",
                 OtherDeployments = [],
+                Maintenance = Array.FindAll(overview.Maintenance, closed => closed.App == only.Name),
                 WaitingCommands = overview.WaitingCommands?.Where(command => command.App == only.Name).ToList(),
             };
         }
@@ -126,6 +127,7 @@ internal sealed partial class StatusOverview(AppOption app)
             + (overview.Deployment is { Length: > 0 } last ? $"Last deployment: {Cell(last)}\n" : "")
             + string.Concat(overview.OtherDeployments.Select(other => $"Earlier deployment: {Cell(other)}\n"))
             + WaitingCommandsOf(overview)
+            + MaintenanceOf(overview)
             + string.Concat((overview.HaltedDrains ?? []).Select(drain => Cell($"Halted drain of {drain.Machine}: {drain.Reason}") + "\n"))
             + (overview.Reboot is { } reboot ? $"Reboot: {Cell(reboot)}\n" : "")
             + $"etcd: {PlainText.Of(etcd.Summary)}\n"
@@ -145,6 +147,15 @@ internal sealed partial class StatusOverview(AppOption app)
         var waiting = overview.WaitingCommands ?? [];
         var lines = waiting.Take(LongestTable).Select(command => $"Waiting: {Cell(command.ToString())}\n");
         return string.Concat(lines) + DescribeRest(waiting.Count);
+    }
+
+    private static string MaintenanceOf(ClusterOverview overview)
+    {
+        var lines =
+            from closed in overview.Maintenance.Take(LongestTable)
+            let since = ListCommand.TimeText(closed.Since)
+            select PlainText.Of($"Maintenance: {closed.App} is closed since {since}, until {ClosedApp.HintToOpen(closed.App)}") + "\n";
+        return string.Concat(lines) + DescribeRest(overview.Maintenance.Length);
     }
 
     private static string AlertsOf(ClusterOverview overview)

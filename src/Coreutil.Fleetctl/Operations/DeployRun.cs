@@ -218,22 +218,8 @@ internal sealed class DeployRun(IFleetApi api, AppletContext context)
         _routes = request.IsDryRun ? RouteVerdict.None : await RouteReport.JudgeAsync(api, context, Units, cancel);
 
     /// <exception cref="FleetApiException">A route is not served. The new files stay, because the old ones would lack the same.</exception>
-    private async Task TellRoutesAsync(string subject)
-    {
-        context.Error.Note(_routes.Notes);
-        foreach (var (url, ingresses) in _routes.Served)
-        {
-            await context.Out.WriteLineAsync($"{url} is served by {ingresses}");
-        }
-
-        if (_routes.Faults is not [])
-        {
-            throw new FleetApiException($"{subject}, but {string.Join('\n', _routes.Faults)}")
-            {
-                Advice = "The files stay. Remove the cause, then deploy again to see that the address works.",
-            };
-        }
-    }
+    private Task TellRoutesAsync(string subject) =>
+        _routes.TellAsync(context, subject, "The files stay. Remove the cause, then deploy again to see that the address works.");
 
     private async Task TellNotesAsync(Deployment deployment, DeployRequest request)
     {

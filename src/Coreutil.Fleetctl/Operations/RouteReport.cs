@@ -6,6 +6,7 @@ using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Following;
 using Coreutil.Fleetctl.Loading;
+using Coreutil.Fleetctl.Remarks;
 
 namespace Coreutil.Fleetctl.Operations;
 
@@ -15,9 +16,25 @@ namespace Coreutil.Fleetctl.Operations;
 internal sealed record RouteVerdict((string Url, string Ingresses)[] Served, string[] Faults, string[] Notes)
 {
     public static RouteVerdict None { get; } = new([], [], []);
+
+    /// <param name="subject">Says what the command has achieved all the same.</param>
+    /// <exception cref="FleetApiException">A route is not served.</exception>
+    public async Task TellAsync(AppletContext context, string subject, string advice)
+    {
+        context.Error.Note(Notes);
+        foreach (var (url, ingresses) in Served)
+        {
+            await context.Out.WriteLineAsync($"{url} is served by {ingresses}");
+        }
+
+        if (Faults is not [])
+        {
+            throw new FleetApiException($"{subject}, but {string.Join('\n', Faults)}") { Advice = advice };
+        }
+    }
 }
 
-/// <summary>Finds out at the end of a deployment whether its routes are served, and what they lack.</summary>
+/// <summary>Finds out at the end of a deployment or a maintenance whether its routes are served, and what they lack.</summary>
 internal static class RouteReport
 {
     private const string NoIngress = "no machine has an ingress: give one --ingress in 'coreutil setup' or 'coreutil node'";
@@ -26,11 +43,16 @@ internal static class RouteReport
     /// <summary>The time in which an ingress starts, loads a certificate that has come, and tries a new instance or primary.</summary>
     private static readonly TimeSpan _ingressTimeout = TimeSpan.FromSeconds(15);
 
-    public static async Task<RouteVerdict> JudgeAsync(
+    public static Task<RouteVerdict> JudgeAsync(
         IFleetApi api, AppletContext context, IEnumerable<LocalUnit> units, CancellationToken cancel)
     {
-        var services = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Route") is not null)
-            .Select(unit => Instance.ServiceOf(unit.Name)).ToHashSet(StringComparer.Ordinal);
+        var routed = units.Where(unit => unit.File.Value(XFleetRequirements.Section, "Route") is not null);
+        return JudgeAsync(api, context, routed.Select(unit => Instance.ServiceOf(unit.Name)).ToHashSet(), cancel);
+    }
+
+    public static async Task<RouteVerdict> JudgeAsync(
+        IFleetApi api, AppletContext context, HashSet<string> services, CancellationToken cancel)
+    {
         if (services.Count == 0)
         {
             return RouteVerdict.None;
@@ -51,6 +73,7 @@ internal static class RouteReport
         bool isClosed = route.Warnings?.Any(warning => warning.StartsWith(RouteRow.ClosedPrefix, StringComparison.Ordinal)) == true;
         string?[] problems =
         [
+            route.IsInMaintenance ? "it is closed for maintenance" : null,
             ingresses.Count == 0 ? NoIngress : CertificateProblemOf(route),
             route.Expires <= now ? "its certificate has expired" : null,
             route.Healthy == 0 ? $"no instance of {route.Service} is healthy: 'fleetctl why UNIT' has the reason" : null,
@@ -72,7 +95,7 @@ internal static class RouteReport
         {
             IngressRow[] late = [.. FindLate(route, ingresses, now)];
             IngressRow[] serving = [.. ingresses.Where(ingress => CouldServe(ingress, route, now)).Except(late)];
-            var addresses = serving.GroupBy(ingress => UrlOf(route, ingress), ingress => ingress.Ip);
+            var addresses = serving.Where(_ => !route.IsInMaintenance).GroupBy(ingress => UrlOf(route, ingress), ingress => ingress.Ip);
             served.AddRange(addresses.Select(same => (same.Key, string.Join(", ", same.Order(StringComparer.Ordinal)))));
             var problems = ProblemsOf(route, ingresses, now).Select(PlainText.Of);
             if (serving.Length > 0 && late.Length == 0)

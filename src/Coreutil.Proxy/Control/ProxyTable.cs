@@ -8,6 +8,9 @@ public sealed record ProxyTable(ProxyRoute[] Routes, ProxyPort[] Ports)
     /// <summary>The chain and the key of each host, as PEM.</summary>
     public Dictionary<string, string> Certificates { get => field ?? []; init; }
 
+    /// <summary>The HTML of each <see cref="ProxyRoute.ErrorPage"/>.</summary>
+    public Dictionary<string, string> ErrorPages { get => field ?? []; init; }
+
     /// <summary>The thumbprint of the cluster's ACME account. Null: challenges go to the routes, like other requests.</summary>
     public string? Thumbprint { get; init; }
 
@@ -52,6 +55,12 @@ public sealed record ProxyRoute(string Host, string Prefix, bool AllowsHttp, str
 
     /// <summary>The host to which all requests are redirected, or null.</summary>
     public string? RedirectsTo { get; init; }
+
+    /// <summary>No request reaches an instance.</summary>
+    public bool IsInMaintenance { get; init; }
+
+    /// <summary>The name of the page for maintenance and outages, or null.</summary>
+    public string? ErrorPage { get; init; }
 
     public bool Compresses { get; init; }
 
@@ -116,6 +125,9 @@ public sealed record RouteTotals(string Route, long Requests, long Errors, long 
 /// <param name="Unanswered">The visit hangs or was abandoned, which also a long poll does.</param>
 public sealed record VisitTotals(string Endpoint, bool ArePages, long Succeeded, long Failed, long Unanswered);
 
+/// <param name="HasRequests">Requests from before the maintenance are still under way.</param>
+public sealed record RouteInMaintenance(string Address, bool HasRequests);
+
 /// <param name="Name">The name that the proxy was started with.</param>
 /// <param name="Process">Changes when another process answers, which may lack the table.</param>
 /// <param name="PortErrors">Why ports of the table are not open, by <c>ADDRESS:PORT</c> or <c>localhost:PORT</c>.</param>
@@ -129,6 +141,8 @@ public sealed record ProxyStatus(string Name, int Process, Dictionary<string, st
 
     /// <summary>The instances that have not accepted a connection in the last seconds, or have fallen silent on an open one.</summary>
     public string[] Unreachable { get => field ?? []; init; }
+
+    public RouteInMaintenance[] InMaintenance { get => field ?? []; init; }
 
     /// <summary>Empty unless the request has asked for them.</summary>
     public RouteTotals[] Totals { get => field ?? []; init; }

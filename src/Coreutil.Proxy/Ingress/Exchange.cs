@@ -1,4 +1,5 @@
 using System.Net;
+using Coreutil.Proxy.Backends;
 using Coreutil.Proxy.Sites;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
@@ -10,6 +11,7 @@ namespace Coreutil.Proxy.Ingress;
 internal sealed class Exchange(HttpContext http, ServedRoute route, Delivery delivery) : HttpTransformer, IDisposable
 {
     private CancellationTokenRegistration _abort;
+    private CancellationTokenRegistration _abortAtClosing;
 
     /// <summary>YARP wants an address before the instance is chosen.</summary>
     public static Uri Unchosen { get; } = new("http://instance.invalid");
@@ -82,7 +84,11 @@ internal sealed class Exchange(HttpContext http, ServedRoute route, Delivery del
         return true;
     }
 
-    public void Dispose() => _abort.Dispose();
+    public void Dispose()
+    {
+        _abort.Dispose();
+        _abortAtClosing.Dispose();
+    }
 
     /// <summary>RFC 9110, 8.6 allows this. Kestrel refuses the lengths that remain several.</summary>
     private static void MergeEqualLengths(HttpResponseMessage response)
@@ -102,7 +108,13 @@ internal sealed class Exchange(HttpContext http, ServedRoute route, Delivery del
             throw new InvalidDataException("the instance has answered 101 to a request without Upgrade");
         }
 
-        _abort = delivery.BecomeStream().StreamsEnd.Register(http.Abort);
+        _abort = BecomeStream().StreamsEnd.Register(http.Abort);
+    }
+
+    private BackendDrain BecomeStream()
+    {
+        _abortAtClosing = route.Door.Closing.Register(http.Abort);
+        return delivery.BecomeStream();
     }
 
     /// <summary>A client can open only a GET again. The events of a POST are its one response, so it remains a request.</summary>
@@ -111,7 +123,7 @@ internal sealed class Exchange(HttpContext http, ServedRoute route, Delivery del
         if (HttpMethods.IsGet(http.Request.Method))
         {
             var events = await response.Content.ReadAsStreamAsync(cancel);
-            response.Content = new StreamContent(new EventStreamBody(events, delivery.BecomeStream()));
+            response.Content = new StreamContent(new EventStreamBody(events, BecomeStream()));
         }
 
         await http.Response.Body.FlushAsync(cancel);

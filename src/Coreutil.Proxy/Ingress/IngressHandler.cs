@@ -2,11 +2,11 @@ using System.Net;
 using System.Text;
 using Coreutil.Core.Go;
 using Coreutil.Core.Net;
-using Coreutil.Proxy.Backends;
 using Coreutil.Proxy.Control;
 using Coreutil.Proxy.Sites;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using static Coreutil.Proxy.Ingress.OwnResponses;
 
 namespace Coreutil.Proxy.Ingress;
 
@@ -35,6 +35,7 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         var address = new HostString(request.Headers.Host.ToString());
         string host = address.Host.TrimEnd('.');
         var route = index.Find(host, PathOf(http));
+        var counts = route?.Counts;
         var (client, isSecure) = ForwardedHeaders.Apply(request, http.Connection.RemoteIpAddress!.Unmap(), index);
         if (route is not { Rule.GetsChallenges: true } && FindKeyAuthorization(request, index) is { } authorization)
         {
@@ -58,21 +59,26 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
         {
             await RefuseAsync(http, route, status, text);
         }
-        else if (route.Pool.IsDown)
+        else if (!route.Door.TryEnter())
         {
-            await TellFailureAsync(http, route);
+            // Whoever watches the counts would take these responses for an outage.
+            counts = null;
+            await TellMaintenanceAsync(http, route);
         }
         else
         {
-            await forwarder.SendAsync(http, route, client);
-            if (http.GetForwarderErrorFeature() is not null)
+            try
             {
-                await TellFailureAsync(http, route);
+                await ServeAsync(http, route, client);
+            }
+            finally
+            {
+                route.Door.Leave();
             }
         }
 
         var duration = time.GetElapsedTime(begun);
-        route?.Counts.Add(http.Response.StatusCode, duration);
+        counts?.Add(http.Response.StatusCode, duration);
         if (index.Table.LogsRequests)
         {
             // The query is left out, because it may have a token.
@@ -134,37 +140,18 @@ internal sealed class IngressHandler(Forwarder forwarder, int httpsPort, Action<
     private static bool BeginsWith(string target, string prefix) => prefix.Length == 0
         || new PathString(Uri.UnescapeDataString(target.Split('?')[0])).StartsWithSegments(new(prefix), StringComparison.Ordinal);
 
-    private static Task TellFailureAsync(HttpContext http, ServedRoute route)
+    private async Task ServeAsync(HttpContext http, ServedRoute route, IPAddress client)
     {
-        if (http.Response.HasStarted)
+        if (!route.Pool.IsDown)
         {
-            return Task.CompletedTask;
+            await forwarder.SendAsync(http, route, client);
+            if (http.GetForwarderErrorFeature() is null)
+            {
+                return;
+            }
         }
 
-        if (http.RequestAborted.IsCancellationRequested)
-        {
-            http.Response.StatusCode = StatusCodes.Status499ClientClosedRequest;
-            return Task.CompletedTask;
-        }
-
-        return http.GetForwarderErrorFeature() is null or { Exception: UnreachableException }
-            ? RefuseAsync(http, route, StatusCodes.Status503ServiceUnavailable, "No instance of this service is healthy.\n")
-            : RefuseAsync(http, route, http.Response.StatusCode, "The request has ended without an answer of the service.\n");
-    }
-
-    private static Task RefuseAsync(HttpContext http, ServedRoute route, int status, string text)
-    {
-        http.Response.StatusCode = status;
-        route.SetHeaders(http.Response);
-        return WriteAsync(http, status, text);
-    }
-
-    private static Task WriteAsync(HttpContext http, int status, string text)
-    {
-        http.Response.StatusCode = status;
-        http.Response.ContentType = "text/plain";
-        http.Response.ContentLength = text.Length;
-        return http.Response.WriteAsync(text);
+        await TellFailureAsync(http, route);
     }
 
     private ValueTask<(int Status, string Text)?> CheckPasswordAsync(

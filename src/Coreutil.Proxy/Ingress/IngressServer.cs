@@ -55,6 +55,9 @@ internal sealed class IngressServer(
 
     public RouteTotals[] ReadTotals() => [.. (_index?.Routes ?? []).Select(IngressMetrics.TotalsOf)];
 
+    public RouteInMaintenance[] ListInMaintenance() =>
+        [.. from route in _index?.Routes ?? [] where route.Door.IsClosed select new RouteInMaintenance(route.Name, route.Door.HasRequests)];
+
     public string WriteMetrics() => IngressMetrics.Write([.. _index?.Routes ?? []], _clients);
 
     public async Task DrainAsync(bool hasSuccessor, CancellationToken timeout)

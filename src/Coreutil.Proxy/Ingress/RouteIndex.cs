@@ -38,7 +38,7 @@ internal sealed class RouteIndex
 
         ServedRoute Serve(ProxyRoute rule)
         {
-            var route = known.GetValueOrDefault(rule.Host + rule.Prefix) ?? new(rule, new(time), new(time));
+            var route = known.GetValueOrDefault(rule.Host + rule.Prefix) ?? new(rule, new(time), new(time), new());
             var pool = route.Pool;
             if (rule.Guard is not null && route.Rule.Guard is null)
             {
@@ -49,7 +49,8 @@ internal sealed class RouteIndex
             }
 
             pool.Replace(backends.Select(rule.Instances), rule.IsDraining, backends.Select(rule.Updated));
-            return new(rule, pool, route.Counts);
+            route.Door.Set(isClosed: rule.IsInMaintenance);
+            return new(rule, pool, route.Counts, route.Door) { ErrorPage = table.ErrorPages.GetValueOrDefault(rule.ErrorPage ?? "") };
         }
     }
 

@@ -5,14 +5,19 @@ using Microsoft.AspNetCore.Http;
 
 namespace Coreutil.Proxy.Ingress;
 
-/// <summary>A route of one table. Its pool and its counts outlive that table.</summary>
-internal sealed class ServedRoute(ProxyRoute rule, BackendPool pool, RouteCounts counts)
+/// <summary>A route of one table. Its pool, its counts and its door outlive that table.</summary>
+internal sealed class ServedRoute(ProxyRoute rule, BackendPool pool, RouteCounts counts, RouteDoor door)
 {
     public ProxyRoute Rule => rule;
 
     public BackendPool Pool => pool;
 
     public RouteCounts Counts => counts;
+
+    public RouteDoor Door => door;
+
+    /// <summary>The HTML for the visitors whom no instance serves, or null.</summary>
+    public string? ErrorPage { get; init; }
 
     public string Name => rule.Host + rule.Prefix;
 

@@ -27,7 +27,7 @@ internal sealed class IngressLoop(
     private static readonly TimeSpan _patrol = TimeSpan.FromMinutes(1);
 
     private readonly ReadinessWatch _watch = new((other, cancel) => IngressClient.AskAsync(other, _askTimeout, cancel), time);
-    private readonly RoutePasswords _passwords = new(secrets);
+    private readonly RouteSecrets _routeSecrets = new(secrets);
     private readonly List<ClosedRoute> _closed = [];
     private ImmutableDictionary<string, (SecretVersion Version, string Text)> _opened = [];
     private string[] _hostsWithoutCertificate = [];
@@ -87,10 +87,10 @@ internal sealed class IngressLoop(
         var unreadable = snapshot is null ? null : await OpenAsync(snapshot, cancel);
         if (snapshot is not null)
         {
-            await _passwords.OpenAsync(new(snapshot, View.IsRecovering), cancel);
+            await _routeSecrets.OpenAsync(new(snapshot, View.IsRecovering), cancel);
         }
 
-        var status = await KeepAsync(snapshot, (_opened, _passwords.Opened), ListServices, Build, cancel);
+        var status = await KeepAsync(snapshot, (_opened, _routeSecrets.Opened), ListServices, Build, cancel);
         if (Table is not null)
         {
             UpdateReport(Table, status);
@@ -160,6 +160,7 @@ internal sealed class IngressLoop(
             Pending: [.. Probes.Pending, .. _hostsWithoutCertificate])
         {
             Closed = [.. _closed],
+            InMaintenance = status?.InMaintenance ?? Report.InMaintenance,
             Settled = status?.Settled ?? table.Lingering,
         };
         if (!report.IsSame(Report))
@@ -181,6 +182,7 @@ internal sealed class IngressLoop(
         return new([.. routes], Ports: [])
         {
             Certificates = _opened.Remove(Account).ToDictionary(host => host.Key, host => host.Value.Text),
+            ErrorPages = _routeSecrets.FindErrorPages(table),
             Thumbprint = _opened.GetValueOrDefault(Account).Text,
             IsDrained = table.CanSpareIngress(MachineId),
             Lingering = [.. isLingering[true].Select(one => one.Endpoint)],
@@ -194,11 +196,13 @@ internal sealed class IngressLoop(
 
     private ProxyRoute BuildRoute(RoutedService routed, RoutingTable table)
     {
-        var site = routed.Units.MaxBy(job => job.TargetState == TargetState.Launched)!.Application.Site;
+        var site = routed.Site;
         var route = new ProxyRoute(routed.Route.Host, routed.Route.Prefix, routed.AllowsHttp, Endpoints: [])
         {
             RedirectsTo = routed.RedirectsTo,
             Headers = [.. site.Headers.Select(header => new ProxyHeader(header.Name, header.Value))],
+            IsInMaintenance = table.IsInMaintenance(routed),
+            ErrorPage = site.ErrorPage,
             Compresses = site.Compresses,
             HasAffinity = routed.Units.Any(job => job.Application.Site.HasAffinity),
         };
@@ -214,7 +218,7 @@ internal sealed class IngressLoop(
             return route;
         }
 
-        var (users, error) = _passwords.Find(access.Secret, table.Snapshot);
+        var (users, error) = _routeSecrets.FindUsers(access.Secret, table.Snapshot);
         if (error is not null)
         {
             _closed.Add(new(routed.Route.Address, error));

@@ -45,6 +45,9 @@ public sealed partial class FleetApiClient : IOperationsApi, ISecretsApi
     public Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel) =>
         CallAsync<PreviewEnd>(HttpMethod.Delete, $"{(isPreview ? "x-previews" : "x-apps")}/{Uri.EscapeDataString(id)}", null, cancel);
 
+    public Task<MaintenanceChange> SetMaintenanceAsync(string app, bool isClosed, CancellationToken cancel) => CallAsync<MaintenanceChange>(
+        isClosed ? HttpMethod.Put : HttpMethod.Delete, $"x-maintenance/{Uri.EscapeDataString(app)}", null, cancel);
+
     public async Task<Shortfall[]> ListShortfallsAsync(CancellationToken cancel) =>
         await TryCallAsync<Shortfall[]>(HttpMethod.Get, "x-shortfalls", null, cancel) ?? [];
 

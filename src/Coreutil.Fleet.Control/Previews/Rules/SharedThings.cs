@@ -98,6 +98,7 @@ internal static class SharedThings
         static IEnumerable<string> KeysOf(Job job) => new XFleetSection(job.Name, new(UnitText.Read(job.Unit.Text))).All(XFleetTable.Keys);
     }
 
+    /// <summary>The page of <c>RouteErrorPage=</c> is public anyway.</summary>
     private static IEnumerable<Sharing> FindSecrets(Job[] borrowers, Job[] owners)
     {
         var users = owners.SelectMany(job => job.Application.SecretNames, (job, secret) => (Job: job, Secret: secret))
@@ -105,7 +106,7 @@ internal static class SharedThings
         return
             from borrower in borrowers
             from secret in borrower.Application.SecretNames
-            from owner in users[secret].Take(1)
+            from owner in users[secret].Where(owner => secret != owner.Application.Site.ErrorPage).Take(1)
             let risk = borrower.Application.Credentials.Contains(secret) ? "its code can read and use the value" : "one value opens both"
             select new Sharing(borrower, owner, "secret", secret, risk);
     }

@@ -86,6 +86,9 @@ public sealed class RegistryOperations(IRegistry registry, Func<CancellationToke
     public Task<PreviewEnd> EndAppAsync(string id, bool isPreview, CancellationToken cancel) =>
         new DestroyRequests(Context).EndAsync(id, cancel);
 
+    public Task<MaintenanceChange> SetMaintenanceAsync(string app, bool isClosed, CancellationToken cancel) =>
+        new MaintenanceRequests(Context).SetAsync(app, isClosed, cancel);
+
     public Task<OperationStatus[]> ListAsync(CancellationToken cancel) => new StatusReader(Context).ListAsync(cancel);
 
     public Task<OperationStatus> ReadAsync(string id, CancellationToken cancel) =>

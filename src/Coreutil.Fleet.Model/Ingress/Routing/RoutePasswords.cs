@@ -1,21 +1,12 @@
-using System.Collections.Immutable;
 using Coreutil.Core.Files;
-using Coreutil.Fleet.Jobs;
-using Coreutil.Fleet.Jobs.Routes;
-using Coreutil.Fleet.Messages;
-using Coreutil.Fleet.Registry;
-using Coreutil.Fleet.Secrets;
 using Coreutil.Proxy.Sites;
 
 namespace Coreutil.Fleet.Ingress.Routing;
 
-/// <summary>Keeps the present values of the secrets of <c>RoutePassword=</c> for one ingress.</summary>
-public sealed class RoutePasswords(ISecretSource secrets)
+/// <summary>Judges a value of the secret of <c>RoutePassword=</c>.</summary>
+public static class RoutePasswords
 {
     private const string HashAdvice = "make the line with 'htpasswd -nB USER'";
-
-    /// <summary>It stays the same object until a value changes.</summary>
-    public ImmutableDictionary<SecretVersion, string> Opened { get; private set; } = [];
 
     /// <summary>Returns why a value may not be meant, or null. The text continues a sentence that begins with the secret.</summary>
     /// <exception cref="InvalidDataException">A line is invalid.</exception>
@@ -36,42 +27,6 @@ public sealed class RoutePasswords(ISecretSource secrets)
     public static string? CheckNew(byte[] value) => new UserList(Decode(value)).UserWithForeignHash is { } user
         ? throw new InvalidDataException($"the line of {user} has a hash in a form that no ingress can check: {HashAdvice}")
         : Check(value);
-
-    public async Task OpenAsync(RoutingTable table, CancellationToken cancel)
-    {
-        var names = table.Addresses.Select(routed => RouteAccess.Of(routed, table).Secret).OfType<string>();
-        var wanted = names.Select(table.Snapshot.CurrentSecret).OfType<SecretVersion>().ToHashSet();
-        Opened = Opened.RemoveRange(Opened.Keys.Except(wanted));
-        foreach (var version in wanted.Except(Opened.Keys))
-        {
-            try
-            {
-                Opened = Opened.Add(version, Decode(await secrets.ReadAsync(version, cancel)));
-            }
-            catch (Exception failure) when (failure is InvalidDataException || ExpectedFailure.Is(failure))
-            {
-                // The pass goes on and closes the route, because the proxy's last table may lack the password. The next one tries again.
-            }
-        }
-    }
-
-    /// <summary>Returns the lines of a secret, and why they admit nobody or null.</summary>
-    public (string Users, string? Error) Find(string secret, RegistrySnapshot snapshot)
-    {
-        if (snapshot.CurrentSecret(secret) is not { } version)
-        {
-            return ("", secret == SiteSettings.InvalidPassword ? "RoutePassword= names no secret" : SecretVersion.WhyMissing(secret));
-        }
-
-        if (!Opened.TryGetValue(version, out string? text))
-        {
-            return ("", $"an ingress cannot read the secret {secret}: check its secret_key_file");
-        }
-
-        var users = new UserList(text);
-        string error = $"in the secret {secret}, {users.Error ?? "no line has USER:PASSWORD"}: run {Hint.Of("secret set", secret)}";
-        return (text, users.IsEmpty ? error : null);
-    }
 
     private static string Decode(byte[] value) => TextFile.Decode(value, "the secret").Text;
 }

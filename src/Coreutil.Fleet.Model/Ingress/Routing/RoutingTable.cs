@@ -13,6 +13,9 @@ public sealed record RoutedService(Route Route, bool AllowsHttp, Job[] Units)
 {
     /// <summary>The host to which <c>RouteRedirect=</c> sends this address, or null.</summary>
     public string? RedirectsTo { get; init; }
+
+    /// <summary>The settings of a launched unit, if there is one.</summary>
+    public SiteSettings Site => Units.MaxBy(job => job.TargetState == TargetState.Launched)!.Application.Site;
 }
 
 /// <summary>Derives from the registry where requests and connections go.</summary>
@@ -43,6 +46,10 @@ public sealed class RoutingTable(RegistrySnapshot snapshot, bool isRecovering = 
     /// <summary>Returns each host with https, and the secret of its <c>RouteCertificate=</c> or null.</summary>
     public Dictionary<string, string?> FindSecureHosts() => Addresses.Where(one => one.Route.IsSecure).GroupBy(one => one.Route.Host)
         .ToDictionary(host => host.Key, host => host.SelectMany(one => one.Units).Min(job => job.Application.RouteCertificate));
+
+    /// <summary>A redirect stays open, because it reaches no instance.</summary>
+    public bool IsInMaintenance(RoutedService routed) =>
+        routed.RedirectsTo is null && routed.Units.Any(job => snapshot.ClosedSince(job.App) is not null);
 
     /// <summary>Returns the units that <c>Connect=</c> reaches under this name.</summary>
     public Job[] UnitsOf(string service) =>

@@ -18,6 +18,9 @@ public sealed record SiteSettings
 
     public bool IsOpenOnPurpose { get; init; }
 
+    /// <summary>The secret with the page for maintenance and outages, or null.</summary>
+    public string? ErrorPage { get; init; }
+
     public bool Compresses { get; init; }
 
     public bool HasAffinity { get; init; }

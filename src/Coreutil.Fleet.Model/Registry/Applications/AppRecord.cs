@@ -25,6 +25,9 @@ public sealed record AppRecord(string Name, string Id)
     /// <summary>All that <c>--share</c> has named while the application was permanent.</summary>
     public string[] Shares { get => field ?? []; init; }
 
+    /// <summary>When a user has closed the application for maintenance. Null while it is open.</summary>
+    public DateTimeOffset? ClosedSince { get; init; }
+
     /// <summary>The last deployment was one of a preview.</summary>
     public bool IsPreview { get; init; }
 

@@ -1,3 +1,5 @@
+using Coreutil.Proxy.Control;
+
 namespace Coreutil.Fleet.Registry.Records;
 
 /// <summary>What a machine publishes about its ingress.</summary>
@@ -32,9 +34,11 @@ public sealed record IngressReport(string[] Draining, string[] Drained, string[]
 
     public ClosedRoute[] Closed { get => field ?? []; init; }
 
+    public RouteInMaintenance[] InMaintenance { get => field ?? []; init; }
+
     public bool IsSame(IngressReport other) => Draining.SequenceEqual(other.Draining) && Drained.SequenceEqual(other.Drained)
         && Unreachable.SequenceEqual(other.Unreachable) && Pending.SequenceEqual(other.Pending) && Closed.SequenceEqual(other.Closed)
-        && Settled.SequenceEqual(other.Settled);
+        && Settled.SequenceEqual(other.Settled) && InMaintenance.SequenceEqual(other.InMaintenance);
 }
 
 /// <summary>A route whose <c>RoutePassword=</c> admits nobody.</summary>

@@ -165,6 +165,7 @@ internal sealed class FleetApi(FleetApiParts parts, Func<CancellationToken, Task
             ["x-operations" or "x-deployments" or "x-changes" or "x-moves" or "x-drained" or "x-restarts" or "x-runs" or "x-secrets", ..]
                 words => PlanAsync(http, () => AnswerOperationAsync(http, words)),
             ["x-certificates", { Length: > 0 }, "retry"] words => AnswerOperationAsync(http, words),
+            ["x-maintenance", { Length: > 0 }] words => AnswerOperationAsync(http, words),
             ["x-given", var name, var id] => parts.Given.AnswerAsync(http, new(name, id)),
             ["x-registry", "adopt"] => parts.Placement.AdoptAsync(http),
             _ => ApiReply.RefuseAsync(http, StatusCodes.Status404NotFound),

@@ -43,6 +43,8 @@ internal sealed class OperationsHandler(IRegistry registry, RegistryOperations o
                 ("POST", ["x-admission"]) => await WithBodyAsync(http, json.AdmissionRequest, operations.JudgeAsync),
                 ("GET", ["x-apps"]) => await operations.ListAppsAsync(cancel),
                 ("DELETE", ["x-apps" or "x-previews", var id]) => await Recorded().EndAppAsync(id, path[0] == "x-previews", cancel),
+                ("PUT", ["x-maintenance", var app]) => await Recorded().SetMaintenanceAsync(app, isClosed: true, cancel),
+                ("DELETE", ["x-maintenance", var app]) => await Recorded().SetMaintenanceAsync(app, isClosed: false, cancel),
                 ("PUT", ["x-queue", "own"]) =>
                     await WithBodyAsync(http, json.CommandTarget, (target, stop) => WithoutAnswerAsync(queue.AnnounceAsync(target, stop))),
                 ("DELETE", ["x-queue", "own"]) => await WithoutAnswerAsync(queue.WithdrawAsync(cancel)),

@@ -82,6 +82,17 @@ internal sealed class RecordedOperations(
             : snapshot.Apps.Values.FirstOrDefault(app => app.Id == id && app.State == AppState.Live)?.Name;
     }
 
+    public async Task<MaintenanceChange> SetMaintenanceAsync(string app, bool isClosed, CancellationToken cancel)
+    {
+        var change = await operations.SetMaintenanceAsync(app, isClosed, cancel);
+        if (change.HasChanged)
+        {
+            caller.Record($"maintenance --app {app} {(isClosed ? "on" : "off")}");
+        }
+
+        return change;
+    }
+
     public async Task<QueuedCommand[]> CancelAsync(Cancellation request, CancellationToken cancel)
     {
         var cancelled = await operations.Queue.CancelAsync(request, cancel);

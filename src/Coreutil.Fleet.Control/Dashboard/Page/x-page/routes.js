@@ -11,7 +11,8 @@ let sortedRoutes = [];
 let ingressIds = [];
 
 function problemOf(route) {
-  return [certificateProblemOf(route), ...route.warnings ?? []].filter(Boolean).join('; ');
+  const maintenance = route.isInMaintenance ? 'closed for maintenance' : '';
+  return [maintenance, certificateProblemOf(route), ...route.warnings ?? []].filter(Boolean).join('; ');
 }
 
 function certificateProblemOf({ url, expires, error }) {

@@ -1,0 +1,19 @@
+using Coreutil.Fleet.Applications;
+using Coreutil.Fleet.Messages;
+using Coreutil.Fleet.Registry;
+
+namespace Coreutil.Fleet.Overview;
+
+/// <summary>An application that a user has closed for maintenance.</summary>
+public sealed record ClosedApp(string App, DateTimeOffset Since)
+{
+    public static ClosedApp[] Among(RegistrySnapshot snapshot) =>
+    [
+        .. from app in snapshot.Apps.Values
+           where app.ClosedSince is not null && !AppRecords.HasEnded(app, snapshot)
+           select new ClosedApp(app.Name, app.ClosedSince!.Value),
+    ];
+
+    /// <summary>Returns the command that opens the application, in quotes.</summary>
+    public static string HintToOpen(string app) => Hint.ForApp(app, "maintenance", "off");
+}
