@@ -246,6 +246,7 @@ internal sealed class FleetMember
         {
             Data = _dataKeeper,
             Previews = _previews,
+            Siblings = new(Path.GetFullPath(Path.Combine(config.FetchDirectory, "siblings", LocalId))),
             Guards = _dataKeeper?.Guard.Starts is { } starts ? new(starts, ground.Manager, Units) : null,
         };
         _publisher = new(

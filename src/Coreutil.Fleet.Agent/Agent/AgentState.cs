@@ -106,7 +106,11 @@ public static class AgentState
         }
 
         var published = snapshot.States.Where(state => state.MachineId == machineId).Select(state => state.UnitName);
-        return AssignmentPlan.OrdersFor(machineId, units, published, snapshot.Epoch) with { Fenced = ListFenced(snapshot, machineId) };
+        return AssignmentPlan.OrdersFor(machineId, units, published, snapshot.Epoch) with
+        {
+            Fenced = ListFenced(snapshot, machineId),
+            Siblings = Siblings.Of(units, snapshot.Jobs.Values, snapshot),
+        };
     }
 
     /// <summary>Beside fleet 1.0 it names none, because that engine may move any unit, and waits for no fence.</summary>

@@ -36,12 +36,16 @@ public sealed class UnitFiles(
     /// <summary>Null in a simulation.</summary>
     public UnitGuards? Guards { get; init; }
 
+    public required SiblingFiles Siblings { get; init; }
+
     /// <summary>Removes the tasks that must wait, because a unit lacks something. A stop that a user wants does not wait.</summary>
     /// <param name="wake">Called when a unit has got what it waited for.</param>
     public async Task<ImmutableArray<AgentTask>> PostponeAsync(
         ImmutableArray<AgentTask> tasks, Assignment orders, TaskFailures failures, Action wake, CancellationToken cancel)
     {
         Previews?.Follow(orders);
+        string[] withSiblings = [.. units.Current.Where(unit => unit.Value.Application.HasSiblings).Select(unit => unit.Key)];
+        await failures.TryAsync(new("write the addresses of siblings"), () => Siblings.Follow(orders.Siblings, withSiblings));
         _data.BeginPass();
         if (Data is not null)
         {
@@ -107,7 +111,8 @@ public sealed class UnitFiles(
             settings = settings with { ImageVolumes = nameless with { Life = VolumeLife.Discard } };
         }
 
-        string loaded = LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text) });
+        string? siblings = settings.HasSiblings ? Siblings.PathOf(load.UnitName) : null;
+        string loaded = LoadedText.Of(text, settings, paths with { Port = ports.Choose(load.UnitName, text), SiblingsFile = siblings });
         return Guards?.Complete(load.UnitName, loaded) ?? loaded;
     }
 

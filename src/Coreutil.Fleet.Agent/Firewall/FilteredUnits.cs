@@ -73,7 +73,7 @@ public sealed class FilteredUnits(IUnitManager manager, LocalUnits local, Func<C
         {
             if (unit is { Service.EndpointPort: { } port, Application.Container: null, Container: { } container })
             {
-                int[] ports = unit.Service.PrimaryPort is { } second ? [port, second] : [port];
+                int[] ports = [port, .. UnitPort.ListFurther(unit.Service, unit.Application)];
                 SeenPort[] published = [.. ports.SelectMany(one => SeenPort.Of(findContainer(container), one))];
                 seen[name] = published.Length > 0 ? published : before.GetValueOrDefault(name, []);
             }

@@ -99,13 +99,14 @@ public sealed partial class PortFilter(
     private static string TableOf(Host own) => own.Port == UsualPort ? "coreutil" : $"coreutil_{own.Port}";
 
     private static UnitPort[] PortsOf(string name, LocalUnit unit) =>
-        [.. UnitPort.Of(name, unit.Text ?? "", unit.Application, unit.Service.EndpointPort), .. PrimaryPortsOf(name, unit)];
+        [.. UnitPort.Of(name, unit.Text ?? "", unit.Application, unit.Service.EndpointPort), .. FurtherPortsOf(name, unit)];
 
-    private static UnitPort[] PrimaryPortsOf(string name, LocalUnit unit) =>
-        UnitPort.OfPrimaryCheck(name, unit.Text ?? "", unit.Application, unit.Service.PrimaryPort);
+    private static IEnumerable<UnitPort> FurtherPortsOf(string name, LocalUnit unit) =>
+        UnitPort.ListFurther(unit.Service, unit.Application)
+            .SelectMany(port => UnitPort.OfFurther(name, unit.Text ?? "", unit.Application, port));
 
     private static IEnumerable<int> PublicPortsOf(string name, LocalUnit unit) =>
-        (unit.Application.Container?.PublishedPorts ?? []).Except(PrimaryPortsOf(name, unit).Select(way => way.Outer).OfType<int>());
+        (unit.Application.Container?.PublishedPorts ?? []).Except(FurtherPortsOf(name, unit).Select(way => way.Outer).OfType<int>());
 
     [LoggerMessage(190, LogLevel.Error, "Cannot update the table of --private-ports: {Reason}")]
     private static partial void LogFailed(ILogger log, string reason);

@@ -286,6 +286,11 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
             variables.Add($"FETCH_DIRECTORY={directory}");
         }
 
+        if (paths.SiblingsFile is { } siblings)
+        {
+            variables.Add($"SIBLINGS_FILE={siblings}");
+        }
+
         if (supplies.SecretFiles.Length > 0)
         {
             variables.Add($"CREDENTIALS_DIRECTORY={ContainerSecret.Directory}");
@@ -344,7 +349,8 @@ internal sealed class ContainerCommands(UnitFile file, ApplicationSettings setti
         }
 
         // The option z gives a file the label that SELinux demands.
-        var mounts = paths.FetchDirectory is { } fetched ? [.. supplies.SecretFiles, (fetched, fetched)] : supplies.SecretFiles;
+        string?[] directories = [paths.FetchDirectory, Path.GetDirectoryName(paths.SiblingsFile)];
+        var mounts = supplies.SecretFiles.Concat(directories.OfType<string>().Select(path => (Source: path, Target: path)));
         flags.AddRange(mounts.Select(mount => new RunFlag("--volume", $"{mount.Source}:{mount.Target}:ro,z")));
         flags.AddRange(supplies.Volumes.Select(volume => new RunFlag("--volume", volume)));
         flags.AddRange(ContainerHosts.EntriesOf(settings.Connections).Select(entry => new RunFlag("--add-host", entry)));

@@ -23,6 +23,9 @@ public sealed record UnitPaths(IEnumerable<(string Name, string Path)> Credentia
     /// <summary>The value of <c>$PORT</c>, or null.</summary>
     public int? Port { get; init; }
 
+    /// <summary>The value of <c>$SIBLINGS_FILE</c>, or null.</summary>
+    public string? SiblingsFile { get; init; }
+
     /// <summary>The machine can give the unit a read-only mount of <see cref="FetchDirectory"/>.</summary>
     public bool CanProtectDownloads { get; init; }
 
@@ -75,6 +78,11 @@ public static partial class LoadedText
             options = options.ConvertAll(option =>
                 option.Name == "Environment" ? option with { Value = UnitPort.Fill(option.Value, port) } : option);
             options.Add(Service("Environment", $"PORT={port}"));
+        }
+
+        if (paths.SiblingsFile is { } siblings)
+        {
+            options.Add(Service("Environment", $"\"SIBLINGS_FILE={Escape(siblings)}\""));
         }
 
         if (paths.FetchDirectory is { } directory)

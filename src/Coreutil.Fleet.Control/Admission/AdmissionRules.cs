@@ -24,7 +24,7 @@ public static class AdmissionRules
         (new ContainerEngineRule(), ErrorCode.NoMachine),
         (new MissingSecretRule(), ErrorCode.SecretMissing),
         (new CertificateSourceRule(), ErrorCode.SecretMissing),
-        (new DeclinedCheckRule(), ErrorCode.TooOld),
+        (new NewSettingRule(), ErrorCode.TooOld),
         (new LostPasswordRule(), ErrorCode.PasswordLost),
         (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),

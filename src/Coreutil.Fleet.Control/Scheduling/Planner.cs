@@ -10,12 +10,13 @@ namespace Coreutil.Fleet.Scheduling;
 /// over the whole cluster.
 /// <para>
 /// That works because the rules are local. Whether a job may stay, and what the assignment of a machine says, depends on that machine, on
-/// its jobs and on its states. A machine that was in order therefore stays so until one of these changes. There are five exceptions:
+/// its jobs and on its states. A machine that was in order therefore stays so until one of these changes. There are six exceptions:
 /// </para>
 /// <list type="bullet">
 /// <item>A timer, socket or path also depends on its service, which may be on another machine or on none.</item>
 /// <item>A unit also depends on the records of the data that it names.</item>
 /// <item>Whether a unit is fenced also depends on the other machines, and on the other instances of its template.</item>
+/// <item>The addresses of a unit's siblings depend on other machines, so each pass looks at the machine of such a unit.</item>
 /// <item>An absent machine depends on the time and on jobs that have left it, so each pass looks at it.</item>
 /// <item>Changes of global units and operations, and a settling registry, concern any machine. Then the planner begins anew.</item>
 /// </list>
@@ -29,6 +30,10 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
     private readonly HashSet<string> _unchecked = new(StringComparer.Ordinal);
     private readonly HashSet<string> _untold = new(StringComparer.Ordinal);
     private HashSet<string> _misfits = [];
+
+    // The units with Siblings=.
+    private readonly HashSet<string> _withSiblings =
+        [.. first.Jobs.Values.Where(job => job.Application.HasSiblings).Select(job => job.Name)];
 
     // The board, and the cluster that it has followed last. Null: the next pass needs a new board.
     private (Board Board, ClusterState State)? _kept;
@@ -46,6 +51,8 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
         Touch(Registry.Follow(snapshot, changes));
         _changedUnits.UnionWith(changes.Units);
         Unrecorded.UnionWith(changes.Units);
+        _withSiblings.ExceptWith(changes.Units);
+        _withSiblings.UnionWith(changes.Units.Where(name => snapshot.Jobs.GetValueOrDefault(name)?.Application.HasSiblings == true));
         foreach (var user in changes.Data.SelectMany(place => _kept?.Board.DataUsers.Of(place) ?? []))
         {
             Unrecorded.Add(user.Job.Name);
@@ -98,6 +105,7 @@ internal sealed class Planner(RegistrySnapshot first, IPassWitness? witness = nu
         string[] decided = [.. accepted.Select(decision => decision.UnitName)];
         var after = state.With(accepted);
         _changedUnits.UnionWith(decided);
+        _untold.UnionWith(_withSiblings.Select(name => after.Jobs[name].TargetMachine).OfType<string>());
         var plan = AssignmentPlan.Of(Registry, after, BoardOf(after), _untold);
 
         // These decisions put the board ahead of the snapshot, and the writes of the plan may fail.

@@ -55,7 +55,7 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
     /// </summary>
     public static IEnumerable<string> FindBareFlags(Job job)
     {
-        int?[] ports = [SamplePortOf(job), job.Requirements.Service.PrimaryPort];
+        int?[] ports = [SamplePortOf(job), .. ListFurther(job.Requirements.Service, job.Application)];
         return
             from option in UnitText.Read(job.Unit.Text)
             let isOwnCommand = ContainerHosts.MakesNetwork(option)
@@ -89,11 +89,15 @@ public sealed partial record UnitPort(int? Outer, int? Inner = null)
         return FindInFlags(name, unitText, port);
     }
 
-    /// <summary>Returns the ways to the port of <c>CheckPrimary=</c>, which a container with its own network must publish.</summary>
-    public static UnitPort[] OfPrimaryCheck(string name, string unitText, ApplicationSettings application, int? primaryPort) =>
-        primaryPort is { } port && application is { HasOwnNetwork: true, Container: { } container }
+    /// <summary>Returns the ports that are closed beside that of <c>Port=</c>.</summary>
+    public static IEnumerable<int> ListFurther(ServiceSettings service, ApplicationSettings application) =>
+        service.PrimaryPort is { } second ? application.PrivatePorts.Add(second) : application.PrivatePorts;
+
+    /// <summary>Returns the ways to one of those, which a container with its own network must publish.</summary>
+    public static UnitPort[] OfFurther(string name, string unitText, ApplicationSettings application, int port) =>
+        application is { HasOwnNetwork: true, Container: { } container }
             ? FindInFlags(name, string.Concat(container.All("PublishPort").Select(line => $" -p {line}")), port)
-            : Of(name, unitText, application, primaryPort);
+            : Of(name, unitText, application, port);
 
     private static int? SamplePortOf(Job job) =>
         job.Requirements.Service.EndpointPort is var port && port == ServiceSettings.OwnPort ? SomePort : port;

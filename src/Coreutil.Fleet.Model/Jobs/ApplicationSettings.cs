@@ -88,6 +88,12 @@ public sealed record ApplicationSettings
 
     public ImmutableArray<Connection> Connections { get; private init; } = [];
 
+    /// <summary>The further ports that are closed like that of <c>Port=</c>.</summary>
+    public ImmutableArray<int> PrivatePorts { get; private init; } = [];
+
+    /// <summary>The unit gets a file with the addresses of its service's instances.</summary>
+    public bool HasSiblings { get; private init; }
+
     /// <inheritdoc cref="ContainerHosts.HasOwnNetwork"/>
     public bool HasOwnNetwork { get; private init; }
 
@@ -99,7 +105,7 @@ public sealed record ApplicationSettings
     public bool IsJob => OnceHash is not null;
 
     /// <summary>True if the machine must provide files or ports before the unit can be loaded.</summary>
-    public bool HasSupplies => !Credentials.IsEmpty || HasDownloads || !Connections.IsEmpty;
+    public bool HasSupplies => !Credentials.IsEmpty || HasDownloads || !Connections.IsEmpty || HasSiblings;
 
     public string? MissingSecret => Credentials.FirstOrDefault(name => !Secrets.Any(secret => secret.Name == name));
 
@@ -158,6 +164,8 @@ public sealed record ApplicationSettings
             Site = ReadSite(section, routes),
             RouteCertificate = section.One(XFleetTable.RouteCertificate),
             Connections = [.. section.All(XFleetTable.Connect).Select(one => hasOwnNetwork ? one.ForContainer() : one).Distinct()],
+            PrivatePorts = [.. section.All(XFleetTable.PrivatePorts).OfType<int>()],
+            HasSiblings = section.One(XFleetTable.Siblings) == true,
             HasOwnNetwork = hasOwnNetwork,
             CheckRestart = section.One(XFleetTable.CheckRestartSec),
             MoveAfterRestarts = section.One(XFleetTable.MoveAfterRestarts),

@@ -145,6 +145,11 @@ public readonly record struct ServiceSettings(Uri? Check, string? Key, int? Port
             return new("Check", $"Check={check.PathAndQuery} is not a URL such as http://:8080/health, so it needs Port=");
         }
 
+        if (section.Has(XFleetTable.PrivatePorts))
+        {
+            return new("PrivatePorts", "PrivatePorts= names further ports, so it needs Port= with the first one");
+        }
+
         return section.Has(XFleetTable.Route) ? new("Route", "Route= needs Port=auto, or Port= with the program's own port") : null;
     }
 

@@ -275,6 +275,21 @@ public static class XFleetTable
         NeedsCoreutil = _ => true,
     });
 
+    public static XFleetSetting<int?> PrivatePorts { get; } = Add<int?>(new("PrivatePorts", Number(1, ushort.MaxValue))
+    {
+        Expected = "a port",
+        Count = XFleetCount.All,
+        Split = UnquotedWords,
+        NeedsCoreutil = _ => true,
+    });
+
+    public static XFleetSetting<bool?> Siblings { get; } = Add<bool?>(new("Siblings", Flag)
+    {
+        Expected = "true or false",
+        NeedsCoreutil = line => Flag(line.Trim('"')) != false,
+        UselessOn = unit => unit.IsGlobal ? "a global unit" : null,
+    });
+
     public static XFleetSetting<Route> Route { get; } = Add<Route>(new("Route", Routes.Route.Parse)
     {
         Expected = Routes.Route.Form,

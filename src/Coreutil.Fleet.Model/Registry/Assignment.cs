@@ -28,6 +28,9 @@ public sealed record Assignment(bool IsStandby, ImmutableArray<DesiredUnit> Unit
     /// <summary>The data of the strict services, which wait if it has vanished.</summary>
     public ImmutableArray<RecordedCopy> Copies { get; init; } = [];
 
+    /// <summary>All instances of the services that have <c>Siblings=</c> on this machine, sorted by name.</summary>
+    public ImmutableArray<Sibling> Siblings { get; init; } = [];
+
     /// <summary>The name of the registry that the orders come from. Null if no coreutil engine has led yet.</summary>
     public string? Epoch { get; init; }
 
@@ -53,6 +56,9 @@ public sealed record DesiredUnit(string Name, string Hash, TargetState TargetSta
     public static DesiredUnit Of(Job job, string machineId) =>
         new(job.Name, job.Version.On(machineId), job.TargetState) { StopId = job.IsStopped ? job.StopId : null };
 }
+
+/// <param name="Address">That of its machine.</param>
+public sealed record Sibling(string Unit, string Address);
 
 /// <summary>The desired state of a unit, and the machine that it is scheduled to.</summary>
 public sealed record UnitOrder(DesiredUnit Unit, string? TargetMachine);

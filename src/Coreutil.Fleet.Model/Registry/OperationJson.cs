@@ -25,6 +25,7 @@ namespace Coreutil.Fleet.Registry;
 [JsonSerializable(typeof(BackupRecord))]
 [JsonSerializable(typeof(ClusterBackupState))]
 [JsonSerializable(typeof(ImmutableArray<RecordedCopy>), TypeInfoPropertyName = "RecordedCopies")]
+[JsonSerializable(typeof(ImmutableArray<Sibling>), TypeInfoPropertyName = "Siblings")]
 [JsonSerializable(typeof(Ticket))]
 [JsonSerializable(typeof(Relocation))]
 [JsonSerializable(typeof(Move))]

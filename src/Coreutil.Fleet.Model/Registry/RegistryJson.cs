@@ -384,6 +384,12 @@ public static class RegistryJson
             JsonSerializer.Serialize(json, assignment.Copies, OperationJson.Default.RecordedCopies);
         }
 
+        if (!assignment.Siblings.IsEmpty)
+        {
+            json.WritePropertyName("siblings");
+            JsonSerializer.Serialize(json, assignment.Siblings, OperationJson.Default.Siblings);
+        }
+
         json.WriteIfPresent("disk", assignment.Disk);
         json.WriteIfPresent("reboot", assignment.Reboot);
         json.WriteIfPresent("epoch", assignment.Epoch);
@@ -399,6 +405,7 @@ public static class RegistryJson
         OnTrial = ReadNames(root, "onTrial") ?? [],
         Preparations = root.TryGetProperty("prepare", out var list) ? OperationJson.ReadPreparations(list.GetRawText()) : [],
         Copies = root.TryGetProperty("copies", out var copies) ? copies.Deserialize(OperationJson.Default.RecordedCopies) : [],
+        Siblings = root.TryGetProperty("siblings", out var siblings) ? siblings.Deserialize(OperationJson.Default.Siblings) : [],
         Disk = Text(root, "disk"),
         Reboot = Text(root, "reboot"),
         Previews = root.GetProperty("units").EnumerateArray().Where(unit => Text(unit, "preview") is not null)

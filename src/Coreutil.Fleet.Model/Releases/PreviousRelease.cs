@@ -32,6 +32,9 @@ public static class PreviousRelease
     /// </summary>
     public static bool RefusesCheckNone(string version) => Has(version);
 
+    /// <summary>True if this version would leave those ports open, and give a unit no addresses.</summary>
+    public static bool IgnoresSiblingsAndPrivatePorts(string version) => Has(version);
+
     /// <summary>True if the ingress and the timers of this version would go on during a maintenance.</summary>
     public static bool LacksMaintenance(string version) => Has(version);
 

@@ -49,6 +49,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
                 Reboot = after.Drains.GetValueOrDefault(id)?.Reboot is { Stage: RebootStage.Ordered } mark ? mark.Instance : null,
                 Fenced = fence.ListOn(id),
                 Preparations = [.. preparations[id]],
+                Siblings = Siblings.Of(units, after.Jobs.Values, snapshot),
                 OnTrial = RouteTrials.Select(units, id, after),
                 Previews = units.Where(job => snapshot.FindPreviewOf(job) is not null)
                     .ToImmutableDictionary(job => job.Name, job => snapshot.FindPreviewOf(job)!.Id),
@@ -107,7 +108,7 @@ public sealed record AssignmentPlan(ImmutableArray<KeyValuePair<string, Assignme
     /// True if the machine already has these orders. Units that have left since then do not matter to the machine, so they are not worth a write.
     /// </summary>
     private static bool IsTold(Assignment? told, Assignment wanted) =>
-        told is not null && told.OnTrial.SequenceEqual(wanted.OnTrial)
+        told is not null && told.OnTrial.SequenceEqual(wanted.OnTrial) && told.Siblings.SequenceEqual(wanted.Siblings)
         && (told.IsStandby, told.Epoch, told.Disk, told.Reboot) == (wanted.IsStandby, wanted.Epoch, wanted.Disk, wanted.Reboot)
         && told.Preparations.SequenceEqual(wanted.Preparations) && told.Finished.SequenceEqual(wanted.Finished)
         && (told.Fenced is { } fenced && wanted.Fenced is { } next ? fenced.SequenceEqual(next) : told.Fenced == wanted.Fenced)

@@ -69,6 +69,11 @@ internal sealed class AddressRule : IAdmissionRule
         {
             yield return new($"port {second}", job.Service, job.Name, $"port {second} of CheckPrimary=");
         }
+
+        foreach (int further in job.Application.HasOwnNetwork ? [] : job.Application.PrivatePorts)
+        {
+            yield return new($"port {further}", job.Service, job.Name, $"PrivatePorts={further}");
+        }
     }
 
     /// <summary>A place can have only one use.</summary>
