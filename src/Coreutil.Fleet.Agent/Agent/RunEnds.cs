@@ -53,7 +53,7 @@ internal sealed class RunEnds(IUnitManager manager, OpenRuns open, RunSyncs sync
         return hasRun ? await EndAsync(service, run, state, isStopping, cancel) : Fail(run, NotStarted);
     }
 
-    /// <summary>Does the same for a run that was seen to begin. Without its timer, systemd forgets the times of a service at its end.</summary>
+    /// <summary>Does the same for a run that was seen to begin. Without a timer, systemd forgets when an ended one did.</summary>
     /// <inheritdoc cref="RunSyncs.ConfirmAsync" path="/param"/>
     public async Task<UnitRun?> OfBegunAsync(string service, UnitRun run, bool isStopping, CancellationToken cancel)
     {

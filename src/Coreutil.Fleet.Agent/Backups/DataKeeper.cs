@@ -195,7 +195,7 @@ public sealed class DataKeeper(
                 return new();
             case DataAction.Supersede:
                 bars.Set(task.Unit, CopyBars.Superseded);
-                return new();
+                return task.Since is null ? new() : await worker.RunAsync(task, writers, cancel);
             case DataAction.Download when deletes:
                 bars.Set(task.Unit, CopyBars.Incomplete);
                 return await worker.RunAsync(task, writers, cancel);

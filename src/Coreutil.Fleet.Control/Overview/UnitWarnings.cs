@@ -1,3 +1,4 @@
+using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Deployments;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Messages;
@@ -61,6 +62,13 @@ internal static class UnitWarnings
             yield return "is no longer backed up: deploy it with Backup= again, or confirm that with Backup=none";
         }
 
+        foreach (var newer in FindNewerFiles(job, snapshot))
+        {
+            string host = snapshot.NameOf(newer.Machine);
+            yield return $"was restored from a snapshot, and {host} {PlainText.Of(newer.Text)}. "
+                + $"Copy what you need, then run {Hint.Of("data forget", job.Name, host)}";
+        }
+
         foreach (string secret in StaleSecrets.Of(job, snapshot))
         {
             yield return StaleSecrets.Describe(secret);
@@ -72,6 +80,17 @@ internal static class UnitWarnings
         {
             yield return $"needs the secret {secret}, which is not set: run {Hint.Of("secret set", secret)}";
         }
+    }
+
+    /// <summary>An entry counts until its copy is forgotten or chosen again. It may be in the record of a tied unit.</summary>
+    private static IEnumerable<NewerFiles> FindNewerFiles(Job job, RegistrySnapshot snapshot)
+    {
+        var uses = job.Application.Backup is null ? [] : snapshot.Data.UsedBy(job.Name).SelectMany(record => record.Uses);
+        return
+            from machineId in uses.Where(use => use.IsSuperseded).Select(use => use.Machine).Distinct()
+            from newer in snapshot.Backups.Values.SelectMany(record => record.Newer)
+            where (newer.Unit, newer.Machine) == (job.Name, machineId)
+            select newer;
     }
 
     /// <summary>A whole <see cref="ClusterState"/> for each unit would cost too much.</summary>

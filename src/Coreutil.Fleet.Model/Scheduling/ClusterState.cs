@@ -113,7 +113,7 @@ public sealed record ClusterState(
 
     public bool IsOfPreview(Job job) => FindPreviewOf(job) is not null;
 
-    /// <summary>True for a launched timer of an application in maintenance. It keeps its desired state, and is only loaded meanwhile.</summary>
+    /// <summary>True for a launched timer of an application in maintenance. Its machine only loads it meanwhile.</summary>
     public bool IsPaused(Job job) =>
         job is { TargetState: TargetState.Launched, App: { } app } && ClosedApps.Contains(app) && UnitName.Suffix(job.Name) == "timer";
 

@@ -25,10 +25,10 @@ internal sealed class MaintenanceRun(IFleetApi api, AppletContext context, AppUn
         await watch.UntilAsync(stop => api.Operations.ListRunsAsync(unit: null, stop), NameRunningTimer, _timeout, cancel);
 
         var silent = overview.Machines.Where(machine => machine.State is MachineRow.Lost or MachineRow.Away);
-        context.Error.Note(silent.Select(one => $"{NameOf(one.Id, overview)} does not answer. If it still runs, it follows when it is back."));
+        context.Error.Note(silent.Select(one => $"{NameOf(one.Id, overview)} does not answer. If it is only cut off, it is still open."));
         var failing = (overview.Ingresses ?? []).Where(ingress => ingress.Error is not null);
         context.Error.Note(failing.Select(ingress => $"the ingress on {NameOf(ingress.Machine, overview)} fails: {ingress.Error}"));
-        await context.Out.WriteLineAsync($"{app.Name} is closed: its routes answer 503, and its timers pause. Its services go on running.");
+        context.Out.WriteLine($"{app.Name} is closed: its routes answer 503, and its timers pause. Its services go on running.");
     }
 
     public async Task OpenAsync(CancellationToken cancel)
@@ -37,8 +37,8 @@ internal sealed class MaintenanceRun(IFleetApi api, AppletContext context, AppUn
         var watch = new OperationWatch(context, $"The maintenance has ended. {Hint.ForApp(app.Name, "status")} shows the rest.");
         var overview = await watch.UntilAsync(ReadOverviewAsync, WhyNotOpen, _timeout, cancel);
         var verdict = await RouteReport.JudgeAsync(api, context, RoutesOf(overview).Select(route => route.Service).ToHashSet(), cancel);
-        await context.Out.WriteLineAsync($"{app.Name} is open.");
-        await verdict.TellAsync(context, $"{app.Name} is open", "Remove the cause, then repeat this command to see that the address works.");
+        context.Out.WriteLine($"{app.Name} is open.");
+        await verdict.TellAsync(context, $"{app.Name} is open", "Remove the cause, then repeat the command to check the address.");
     }
 
     private static string NameOf(string machineId, ClusterOverview overview) =>

@@ -1,7 +1,6 @@
 using System.Text;
 using Coreutil.Proxy.Backends;
 using Microsoft.AspNetCore.Http;
-using Yarp.ReverseProxy.Forwarder;
 
 namespace Coreutil.Proxy.Ingress;
 

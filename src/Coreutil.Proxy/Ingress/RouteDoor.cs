@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Coreutil.Proxy.Ingress;
 
-/// <summary>Lets the requests of one route in, unless it is closed for maintenance. It counts them, so a user can wait for the last.</summary>
+/// <summary>Lets the requests of one route in, unless it is closed for maintenance. It counts those under way.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer and no wait handle.")]
 internal sealed class RouteDoor
 {
@@ -10,7 +10,7 @@ internal sealed class RouteDoor
     private volatile CancellationTokenSource _closing = new();
     private int _requests;
 
-    /// <summary>Cancelled when the door closes. Event streams and WebSockets end then, because they would never do so by themselves.</summary>
+    /// <summary>Cancelled when the door closes. Event streams and WebSockets end then, because they never do by themselves.</summary>
     public CancellationToken Closing => _closing.Token;
 
     public bool IsClosed => _closing.IsCancellationRequested;

@@ -73,6 +73,11 @@ public sealed class DataWork(string directory, TimeProvider time)
             return new Installing(order, time.GetUtcNow()).Run();
         }
 
+        if (task is { Action: DataAction.Supersede, Since: { } since })
+        {
+            return await NewerFileList.WriteAsync(order.Paths, since, files);
+        }
+
         await Task.WhenAll(order.Paths.Select(path => files.RemoveBesideAsync(path, StagedList, Staged, Scratch)));
         if (task.Action == DataAction.Discard)
         {

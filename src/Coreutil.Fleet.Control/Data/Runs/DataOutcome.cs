@@ -94,13 +94,22 @@ internal sealed class DataOutcome(BackupRecord record, ClusterState state, Func<
         var next = _run with { Steps = steps, Done = _run.Done + 1 };
         if (step.Action == DataAction.Switch && _run.From is { } from && from != _run.To && !FormerDisk.Is(from))
         {
-            own = own.WithChores(Installs.Select(install => install with { Action = DataAction.Supersede, Machine = from, Result = null }));
+            own = own.WithChores(Installs.Select(install => SupersedeOn(from, install)));
         }
 
         own = own with { Run = next };
 
         // A move with --force has accepted the gap.
         return next.Done == steps.Length ? own.End(_run.Request.Kind == DataRunKind.Backup ? result.Gap : null) : own;
+    }
+
+    /// <summary>A silent machine may have writes that the snapshot lacks. Any other restore is meant to undo them.</summary>
+    private DataStep SupersedeOn(string machineId, DataStep install)
+    {
+        var download = Array.FindLast(_run.Steps, step => step.Unit == install.Unit && step.Result?.Snapshot is not null);
+        bool mayHaveNewer = _run.Request.Kind == DataRunKind.Restore && !state.HasAgent(machineId);
+        var since = mayHaveNewer ? download?.Result!.Snapshot!.Time : null;
+        return install with { Action = DataAction.Supersede, Machine = machineId, Result = null, Since = since };
     }
 
     /// <summary>The copies of other services under the same name, such as those of sibling instances, stay as they are.</summary>

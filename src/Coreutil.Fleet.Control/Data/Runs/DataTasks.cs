@@ -13,7 +13,12 @@ internal sealed class DataTasks(ClusterState state, Func<string, SecretVersion?>
     public static Preparation OrderOf(DataStep step)
     {
         string purpose = step.Action.ToString().ToLowerInvariant();
-        var task = new DataTask($"{step.Id}-{purpose}", step.Action, step.Unit, step.Data);
+        var task = new DataTask($"{step.Id}-{purpose}", step.Action, step.Unit, step.Data)
+        {
+            // A machine that was only cut off still runs the unit, which can write until its stop.
+            Units = step.Since is null ? [] : [step.Unit],
+            Since = step.Since,
+        };
         return new(step.Unit, Hash: "", step.Machine, purpose, step.Id) { Task = task };
     }
 

@@ -51,9 +51,10 @@ internal sealed class BackupRunner(IRegistry registry, TimeProvider time)
             pass.Preparations.Add(DataTasks.OrderOf(chore));
         }
 
-        if (isObsolete || DataTasks.FindAnswer(chore, pass.State) is not null)
+        var answer = isObsolete ? null : DataTasks.FindAnswer(chore, pass.State);
+        if (isObsolete || answer is not null)
         {
-            pass.Add(cancel => registry.ChangeBackupAsync(record with { Chores = [.. record.Chores.Except([chore])] }, cancel));
+            pass.Add(cancel => registry.ChangeBackupAsync(record.EndChore(chore, answer), cancel));
         }
     }
 

@@ -2,7 +2,7 @@ using Coreutil.Core.Files;
 
 namespace Coreutil.Fleet.Ingress.Routing;
 
-/// <summary>Judges a value of the secret of <c>RouteErrorPage=</c>. Everybody gets to see it, so a wrong name must publish no password.</summary>
+/// <summary>Judges the secret of <c>RouteErrorPage=</c>. Everybody sees its value, so a wrong name must publish no password.</summary>
 public static class ErrorPage
 {
     /// <summary>Each ingress gets the page anew with each change of a route.</summary>

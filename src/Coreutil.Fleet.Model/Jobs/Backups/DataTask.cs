@@ -59,8 +59,11 @@ public sealed record DataTask(string Id, DataAction Action, string Unit, string[
     /// </summary>
     public bool FollowsChoice { get; init; }
 
-    /// <summary>The units of a stop.</summary>
+    /// <summary>The step begins when the machine has unloaded these units.</summary>
     public string[] Units { get => field ?? []; init; }
+
+    /// <summary>For <see cref="DataAction.Supersede"/>: the machine names the files that have changed after this time.</summary>
+    public DateTimeOffset? Since { get; init; }
 
     /// <summary>The generation that an installed copy gets.</summary>
     public int Generation { get; init; }

@@ -60,12 +60,15 @@ public sealed record BackupRecord(string Unit, int Revision = 0)
     /// <summary>The steps that earlier runs have left to machines, which may be away.</summary>
     public DataStep[] Chores { get => field ?? []; init; }
 
+    /// <summary>What the machines that have returned after a restore have and that restore lacks.</summary>
+    public NewerFiles[] Newer { get => field ?? []; init; }
+
     [JsonIgnore]
     public IEnumerable<DataRun> Runs => Run is null ? Ended : Ended.Prepend(Run);
 
     [JsonIgnore]
     public bool IsWhole => !Snapshots.Concat(Foreign).Contains(null) && !Chores.Contains(null) && Runs.All(run => run is { IsWhole: true })
-        && (Run is null || Run.Done < Run.Steps.Length);
+        && !Newer.Contains(null) && (Run is null || Run.Done < Run.Steps.Length);
 
     /// <summary>Ends the run. Unless it has switched, the units start again on the copy that they had.</summary>
     public BackupRecord End(string? error)
@@ -79,4 +82,21 @@ public sealed record BackupRecord(string Unit, int Revision = 0)
 
     public BackupRecord WithChores(IEnumerable<DataStep> added) =>
         this with { Chores = [.. Chores.Concat(added).DistinctBy(step => (step.Action, step.Unit, step.Machine))] };
+
+    /// <param name="answer">Null if the chore has become needless.</param>
+    public BackupRecord EndChore(DataStep chore, DataResult? answer)
+    {
+        var record = this with { Chores = [.. Chores.Except([chore])] };
+        if (chore.Action != DataAction.Supersede)
+        {
+            return record;
+        }
+
+        var others = Array.FindAll(Newer, one => (one.Unit, one.Machine) != (chore.Unit, chore.Machine));
+        string? text = answer?.Error is { } error ? $"cannot list its newer files: {error}" : answer?.Warnings.FirstOrDefault();
+        return record with { Newer = chore.Since is null || text is null ? others : [.. others, new(chore.Unit, chore.Machine, text)] };
+    }
 }
+
+/// <param name="Text">Continues a sentence that begins with the machine.</param>
+public sealed record NewerFiles(string Unit, string Machine, string Text);

@@ -60,6 +60,9 @@ public sealed record DataStep(string Id, DataAction Action, string Unit, string 
 {
     /// <summary>The machine's answer, once the step is done.</summary>
     public DataResult? Result { get; init; }
+
+    /// <inheritdoc cref="DataTask.Since"/>
+    public DateTimeOffset? Since { get; init; }
 }
 
 /// <summary>One backup, verification, restore or move. A move that has nothing to do has no steps.</summary>
