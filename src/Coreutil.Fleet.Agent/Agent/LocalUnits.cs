@@ -254,7 +254,9 @@ public sealed class LocalUnits(IUnitManager manager, LaunchRecord record, Specif
     /// <summary>Returns the units that the recorded ones start, directly or through others.</summary>
     private string[] FindStartedByOthers(ImmutableSortedDictionary<string, LocalUnit> units)
     {
-        return [.. units.Keys.Where(record.Contains).SelectMany(name => Dependents.NeedsOf(name, StartedBy))];
+        // The run of a timer outlasts its stop.
+        var starters = units.Keys.Where(name => record.Contains(name) || UnitName.Suffix(name) == "timer");
+        return [.. starters.SelectMany(name => Dependents.NeedsOf(name, StartedBy))];
 
         ImmutableArray<string> StartedBy(string name) => units.GetValueOrDefault(name) switch
         {

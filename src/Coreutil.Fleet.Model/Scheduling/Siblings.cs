@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
 using Coreutil.Fleet.Jobs;
 using Coreutil.Fleet.Registry;
 
@@ -18,7 +17,7 @@ public static class Siblings
             .. from job in services.Count == 0 ? [] : all
                where job is { TargetMachine: not null, IsExtra: false } && services.Contains(job.Service)
                let address = snapshot.HostOf(job.TargetMachine!).PublicIp
-               where IPAddress.TryParse(address, out _)
+               where address.Length > 0 && !address.Any(char.IsWhiteSpace)
                select new Sibling(job.Name, address),
         ];
     }

@@ -44,7 +44,10 @@ internal sealed class FakeMachine : IAsyncDisposable
         Retries = new(Manager, Units, Time, Log);
         var credentials = new CredentialFiles(Path.Combine(_directory, "credentials"), new StoredSecrets(keys: null, Registry));
         var cache = new FetchCache(Path.Combine(_directory, "fetched"), limit: 1 << 20, Time);
-        _files = new(Registry, Units, new(credentials, cache, Registry, Id, Time, Log), new(Units, Id), open, Time);
+        _files = new(Registry, Units, new(credentials, cache, Registry, Id, Time, Log), new(Units, Id), open, Time)
+        {
+            Siblings = new(Path.Combine(_directory, "siblings")),
+        };
         Publisher = new(Registry, Watch, Manager, Units, Containers, Health, Runs, Repairs, Retries, Id, Ttl, Time, Log);
     }
 

@@ -50,7 +50,7 @@ internal sealed class AppDesign(string name, SeededRandom random, IUserCluster c
     public string SiteSettings => (WebRelease % 5) switch
     {
         1 => $"RoutePassword=none\nRouteRedirect=www.{RouteOf}.test\nRouteHeader=X-Release: {WebRelease}\nRouteCompression=true",
-        2 => $"RoutePassword={UsersSecret}\nRouteAffinity=true",
+        2 => $"RoutePassword={UsersSecret}\nRouteAffinity=true\nSiblings=true",
         3 => $"RoutePassword={UsersSecret}\nRoute=http://*.{RouteOf}.test",
         _ => "RoutePassword=none",
     };

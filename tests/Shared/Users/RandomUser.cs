@@ -11,6 +11,7 @@ internal sealed class RandomUser
     private readonly AppFiles[] _apps;
     private readonly bool _makesBackups;
     private readonly bool _reboots;
+    private readonly bool _closes;
     private readonly TwoUsers? _two;
     private readonly PreviewUser? _guest;
     private readonly CarelessUser? _careless;
@@ -22,6 +23,7 @@ internal sealed class RandomUser
         Session = new(cluster);
         _makesBackups = seed % 5 == 0;
         _reboots = seed % 3 == 1 && cluster.CanReboot;
+        _closes = seed % 3 == 2;
         _orders = new(cluster, _random);
         _apps =
         [
@@ -87,6 +89,19 @@ internal sealed class RandomUser
         {
             await _guest.EndAsync();
         }
+
+        if (!HasFailed && _closes && Sight.Units.Any(unit => unit.Owner == _apps[0].Name))
+        {
+            await MaintainAsync(_apps[0]);
+        }
+    }
+
+    /// <summary>The checks would take a paused timer for a fault, so they follow only when the application is open again.</summary>
+    private async Task MaintainAsync(AppFiles app)
+    {
+        await Session.TypeAsync(new("maintenance", $"--app {app.Name} on") { App = app.Name });
+        await Session.TypeAsync(UserOrders.Deploy(app, $"--app {app.Name}"));
+        await Session.RunAsync(new("maintenance", $"--app {app.Name} off") { App = app.Name });
     }
 
     private async Task MoveBothAsync(TwoUsers two, AppFiles app)

@@ -18,6 +18,8 @@ public sealed class CommandUsageTests
     [InlineData("run a.timer", 2, "Give one service")]
     [InlineData("run a@", 2, "Give one service")]
     [InlineData("retry-certificate", 2, "One host")]
+    [InlineData("maintenance on", 2, "Name the application")]
+    [InlineData("maintenance --app a yes", 2, "on or off")]
     [InlineData("mark-done a b", 2, "One job")]
     [InlineData("logs", 2, "No units given")]
     [InlineData("exec web", 2, "then a command")]

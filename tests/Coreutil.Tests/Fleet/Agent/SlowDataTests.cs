@@ -45,6 +45,7 @@ public sealed class SlowDataTests : IDataWorker, IAsyncDisposable
         _files = new(_machine.Registry, _machine.Units, supplies, new(_machine.Units, FakeMachine.Id), new($"{root}/runs"), time)
         {
             Previews = _previews,
+            Siblings = new($"{root}/siblings"),
             Data = new(this, new(root), () => [], time) { Guard = new(this, root), Found = new(this, root) },
         };
     }

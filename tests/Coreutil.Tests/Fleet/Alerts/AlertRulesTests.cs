@@ -55,6 +55,17 @@ public sealed partial class AlertRulesTests
     }
 
     [Fact]
+    public void A_route_in_maintenance_has_no_visitors_to_fail()
+    {
+        Put(Fleets.Job("web.service", "m1", demands: ["Port=80", "Route=http://a.test"]) with { App = "shop" }, _running);
+        Assert.Equal("RouteIsDown a.test", Find());
+
+        _snapshot = _snapshot with { Apps = _snapshot.Apps.Add("shop", new("shop", "1") { ClosedSince = _now }) };
+
+        Assert.Equal("", Find());
+    }
+
+    [Fact]
     public void A_route_is_down_if_it_is_closed()
     {
         Put(Fleets.Job("web.service", "m1", demands: ["Port=80", "Route=http://a.test", "RoutePassword=team"]), _running, "10.0.0.1:80");

@@ -41,6 +41,22 @@ public sealed class DataWorkTests : IDisposable
     }
 
     [Fact]
+    public async Task A_superseded_copy_names_its_files_from_after_the_snapshot()
+    {
+        Fill("m1", "saved");
+        var task = TaskOf(DataAction.Supersede) with { Since = (await RunAsync("m1", TaskOf(DataAction.Backup))).Snapshot!.Time };
+        Assert.Empty((await RunAsync("m1", task)).Warnings);
+
+        string[] newer = [.. Enumerable.Range(1, 7).Select(number => $"{_root}/m1/wal/käse {number}")];
+        Array.ForEach(newer, path => File.WriteAllText(path, "new"));
+        File.SetLastWriteTimeUtc(newer[0], DateTime.UnixEpoch);
+
+        string list = $"{_root}/m1/.fleet-data/db/newer-files";
+        Assert.Contains($"{newer[4]} and 2 more. {list}", Assert.Single((await RunAsync("m1", task)).Warnings), StringComparison.Ordinal);
+        Assert.Equal(newer, await File.ReadAllLinesAsync(list, Cancel));
+    }
+
+    [Fact]
     public async Task A_database_that_has_begun_anew_in_its_emptied_directory_is_refused_and_one_that_has_shrunk_is_not()
     {
         Fill("m1", new('x', 1000));

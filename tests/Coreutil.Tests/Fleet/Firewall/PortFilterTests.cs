@@ -101,6 +101,19 @@ public sealed partial class PortFilterTests : IAsyncDisposable
         Assert.Matches($"set ports .*{{ {closed} }}", _nft.Table);
     }
 
+    [Theory]
+    [InlineData("[Service]\nExecStart=/bin/db", "6379, 7000, 26379")]
+    [InlineData("[X-Fleet-Container]\nImage=db\nPublishPort=36379:26379\nPublishPort=7000:7000\nPublishPort=9:9", "6379, 7000, 36379")]
+    public async Task Each_of_PrivatePorts_is_closed_too(string program, string closed)
+    {
+        var filter = await StartAsync(_on);
+        var unit = _units.Recognise("db.service", $"{program}\n[X-Fleet]\nPort=6379\nPrivatePorts=26379 7000\n");
+
+        await filter.CloseAsync("db.service", unit, _stop.Token);
+
+        Assert.Matches($"set ports .*{{ {closed} }}", _nft.Table);
+    }
+
     [Fact]
     public async Task Without_the_option_a_unit_needs_no_nft()
     {

@@ -50,6 +50,35 @@ public sealed class IngressLoopTests : IAsyncLifetime
         Assert.True(Proxy.Table is { LogsRequests: true, TrustedProxies: ["10.0.0.0/8"] });
     }
 
+    [Theory]
+    [InlineData("\uFEFF\r\n<!doctype html>Sorry", true)]
+    [InlineData("PASSWORD=<!DOCTYPE html>", false)]
+    [InlineData("<configuration password='a'/>", false)]
+    public async Task Only_HTML_becomes_the_page_of_a_route(string value, bool isPage)
+    {
+        await _bench.AddAsync("web", $"{Plain}\nRouteErrorPage=sorry");
+        await _bench.StoreWith().WriteAsync("sorry", value, Cancel);
+
+        await PassAsync();
+
+        Assert.Equal(isPage, Proxy.Table.ErrorPages.ContainsKey(Served.ErrorPage!));
+    }
+
+    [Fact]
+    public async Task A_maintenance_closes_the_routes_of_its_application_and_the_report_has_the_word_of_the_proxy()
+    {
+        await _bench.AddAsync("web", Plain);
+        await _bench.AddAsync("other", "Route=http://b.test");
+        await Machine.Registry.SetOwnerAsync(["web.service"], "shop", Cancel);
+        await Machine.Registry.ChangeAppAsync("shop", _ => new("shop", "1") { ClosedSince = DateTimeOffset.UnixEpoch }, Cancel);
+        Proxy.Status = Proxy.Status with { InMaintenance = [new("a.test", HasRequests: true)] };
+
+        await PassAsync();
+
+        Assert.Equal(["a.test"], Proxy.Table.Routes.Where(route => route.IsInMaintenance).Select(route => route.Host));
+        Assert.Equal(Proxy.Status.InMaintenance, _loop.Report.InMaintenance);
+    }
+
     [Fact]
     public async Task Only_a_change_is_sent_and_published()
     {

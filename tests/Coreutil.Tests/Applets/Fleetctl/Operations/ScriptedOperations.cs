@@ -48,6 +48,9 @@ internal sealed class ScriptedOperations : IOperationsApi
 
     public Task<MachineLoss[]> ForecastAsync(string? machineId, CancellationToken cancel) => throw new NotSupportedException();
 
+    public Task<MaintenanceChange> SetMaintenanceAsync(string app, bool isClosed, CancellationToken cancel) =>
+        throw new NotSupportedException();
+
     public Task<RunReport> MarkDoneAsync(string unit, CancellationToken cancel) => throw new NotSupportedException();
 
     public Task<RunReport[]> ListRunsAsync(string? unit, CancellationToken cancel) => throw new NotSupportedException();

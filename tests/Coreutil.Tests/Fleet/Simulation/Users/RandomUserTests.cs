@@ -43,6 +43,8 @@ public sealed class RandomUserTests(ITestOutputHelper output)
         ["Fetch="] = "needs a server or members with files, which RetriesWorld and UploadsWorld have",
         ["ImageLogin="] = "needs an image registry",
         ["MembersOnly="] = "needs a roster, which simulated machines lack",
+        ["PrivatePorts="] = "only a machine's packet filter reads it",
+        ["RouteErrorPage="] = "only a real ingress reads it",
         ["RouteCertificate="] = "only a real ingress reads it",
     };
 
