@@ -260,7 +260,7 @@ soak() {
         rented) provide_unstable_root; COREUTIL_SOAK=1 run_long '*.Laptop.RentedServerTests' ;;
         downgrade) provide_release unoptimized; COREUTIL_SOAK=1 run_long '*.Laptop.DowngradeTests' ;;
       esac ;;
-    outages | failover | postgres | archive | matrix | calm | power | damage)
+    outages | failover | postgres | archive | store | matrix | calm | power | damage)
       [ "$(id -u)" = 0 ] || fail "soak --target $target needs root, because it boots hosts with systemd"
       provide_system_peers
       launcher=(with_peers)
@@ -272,13 +272,14 @@ soak() {
             '*.RecipeUpgradeTests' ;;
         postgres) provide_upgraded_root; COREUTIL_SOAK=1 run_long '*.Failover.'{DatabaseCheck,RecipeUpdate}Tests ;;
         archive) provide_upgraded_root; COREUTIL_SOAK=1 run_long '*.Failover.ArchiveTests' ;;
+        store) provide_store_root; COREUTIL_SOAK=1 run_long '*.RedisRecipeTests' '*.StoreTests' ;;
         matrix) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Failover.MatrixTests' ;;
         power) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells COREUTIL_CUTS=${rounds:-2} run_long '*.Durability.PowerCutTests' ;;
         damage) COREUTIL_SOAK=1 COREUTIL_CELLS=$cells run_long '*.Durability.DamageTests' ;;
         calm) COREUTIL_SOAK=1 COREUTIL_CALM_MINUTES=${minutes:-20} run_long '*.Failover.CalmTests' ;;
       esac ;;
     *) fail "soak has no target '$target'; targets: alerts archive backups calm crashes damage downgrade failover footprint growth \
-laptop lengthy matrix members memory outages postgres power rented repetitions restarts visitors" ;;
+laptop lengthy matrix members memory outages postgres power rented repetitions restarts store visitors" ;;
   esac
 }
 

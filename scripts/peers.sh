@@ -122,6 +122,14 @@ provide_upgraded_root() {
   mkdir -p "$cache/postgresql-15/etc"
 }
 
+# The members of the page on moving in. Only long tests use them.
+provide_store_root() {
+  make_layer bookworm-store bookworm-systemd bookworm "${failover_packages[@]}" redis-server python3-redis || true
+  unpack_packages python-redis bookworm "$host_architecture" python3-redis python3-async-timeout python3-packaging python3-deprecated \
+    python3-wrapt || true
+  from_conda valkey valkey-server || true
+}
+
 # The newest programs that Debian has. Only a long test uses them, because they change each day.
 provide_unstable_root() {
   make_root sid-systemd sid systemd,systemd-sysv,dbus,iproute2 || return 0

@@ -28,6 +28,7 @@ visitors       soak --target visitors
 failover       soak --target failover
 postgres       soak --target postgres
 archive        soak --target archive
+store          soak --target store
 laptop         soak --target laptop
 rented         soak --target rented
 downgrade      soak --target downgrade

@@ -94,6 +94,8 @@ Long tests:
       stall that database, fill its disks, update its recipe, and upgrade it to a new major version (needs root)
   soak --target archive
       take that database's bucket away, and recover it to a point in time and from the loss of all disks (needs root)
+  soak --target store
+      move Vendure in with Redis and uploads, put it back in time, and fail the power, link and disk of each machine (needs root)
   soak --target matrix [--cells PATTERN]
       break the power, disk, links and daemons of a machine in each role of that site, and time the visits and the alerts (needs root)
       (PATTERN is a regular expression for FAULT/ROLE, such as disk-hangs/address; all cells take two and a half hours)

@@ -19,7 +19,7 @@ public sealed class PageTests
         string[] classes =
         [
             "Documents/GuideTests", "Documents/ExampleTests", "Documents/ShopTests", "Containers/FeedsTests", "Firewall/WireGuardTests",
-            "Failover/FailoverSite", "Documents/VagrantTests",
+            "Failover/FailoverSite", "Documents/VagrantTests", "Store/StoreSite",
         ];
         string tests = string.Concat(classes.Select(name => Page.Read($"tests/Coreutil.FunctionalTests/{name}.cs")));
 
@@ -49,6 +49,15 @@ public sealed class PageTests
 
         Assert.All(steps, step => Assert.Equal("laptop", step.Host));
         Assert.InRange(SetVault + needed.Count(), 2, 6);
+    }
+
+    [Fact]
+    public void A_dump_becomes_a_whole_stack_in_ten_commands_without_a_login_on_a_server()
+    {
+        var steps = Page.Steps(Page.WithoutSavedFiles(Page.Read("docs/guides/move-in.md")));
+
+        Assert.All(steps, step => Assert.Equal("laptop", step.Host));
+        Assert.InRange(steps.Count(step => step.Section == "Rehearse"), 1, 10);
     }
 
     [Fact]

@@ -60,11 +60,12 @@ internal sealed class Reader(HostNetwork network) : IDisposable
         }
     }
 
-    /// <summary>Vagrant boots machines, and a new PostgreSQL copies itself twice, after a recovery has waited for the archive.</summary>
+    /// <summary>Vagrant boots machines, a new PostgreSQL copies itself twice after a wait for the archive, and Vendure is large.</summary>
     private static TimeSpan LimitOf(string command)
     {
         bool isSlow = command.StartsWith("vagrant ", StringComparison.Ordinal)
-            || command.Contains("examples/postgres", StringComparison.Ordinal);
+            || command.Contains("examples/postgres", StringComparison.Ordinal)
+            || command.Contains("examples/store", StringComparison.Ordinal);
         return isSlow ? _longestSlowCommand : _longestCommand;
     }
 

@@ -205,6 +205,8 @@ internal static class FleetTour
         await tour.UntilAsync(async () => await tour.AskAsync("fleet", removal) is not null, $"fleetd refuses {removal}");
         await tour.AskAsync("fleet", removal, 409);
         await tour.AskAsync("fleet", "POST /fleet/v1/x-certificates/a.test/retry", 409);
+        await tour.AskAsync("fleet", "PUT /fleet/v1/x-maintenance/none", 409);
+        await tour.AskAsync("fleet", "DELETE /fleet/v1/x-maintenance/none", 409);
     }
 
     private static async Task VisitStatusAsync(Tour tour)
