@@ -6,7 +6,7 @@ const { BullMQJobQueuePlugin } = require("@vendure/job-queue-plugin/package/bull
 const { env } = process;
 
 module.exports = {
-  apiOptions: { port: Number(env.PORT), trustProxy: 1 },
+  apiOptions: { port: Number(env.PORT), trustProxy: 1, cors: false, csrfPrevention: true },
   authOptions: {
     tokenMethod: ["cookie", "bearer"],
     cookieOptions: { secret: env.COOKIE_SECRET },

@@ -16,6 +16,7 @@ public sealed class SiblingFiles(string directory)
 {
     private ImmutableArray<Sibling>? _written;
     private string[] _users = [];
+    private string[] _files = [];
 
     /// <summary>The name of a service may have characters that a unit file or a mount cannot take.</summary>
     public string PathOf(string unit) => Path.Join(directory, UnitText.HashOf(Instance.ServiceOf(unit)), "siblings");
@@ -24,7 +25,8 @@ public sealed class SiblingFiles(string directory)
     /// <exception cref="IOException">A file cannot be written.</exception>
     public void Follow(ImmutableArray<Sibling> siblings, string[] users)
     {
-        if (_written?.SequenceEqual(siblings) == true && _users.SequenceEqual(users))
+        // The files lie in a cache, which somebody may empty.
+        if (_written?.SequenceEqual(siblings) == true && _users.SequenceEqual(users) && _files.All(File.Exists))
         {
             return;
         }
@@ -42,6 +44,6 @@ public sealed class SiblingFiles(string directory)
             Directory.Delete(unused, recursive: true);
         }
 
-        (_written, _users) = (siblings, users);
+        (_written, _users, _files) = (siblings, users, [.. lists.Select(list => list.Key)]);
     }
 }

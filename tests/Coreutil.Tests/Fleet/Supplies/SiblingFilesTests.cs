@@ -20,6 +20,8 @@ public sealed class SiblingFilesTests : IDisposable
         Assert.True(File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead));
 
         files.Follow([new("db@1.service", "10.0.0.9")], ["db@1.service"]);
+        File.Delete(path);
+        files.Follow([new("db@1.service", "10.0.0.9")], ["db@1.service"]);
         files.Follow([], ["db@1.service"]);
         Assert.Equal("db@1.service 10.0.0.9\n", File.ReadAllText(path));
 
