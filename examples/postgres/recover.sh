@@ -42,7 +42,7 @@ trap 'rm "$output"' EXIT
 if ! fleetctl deploy "$@" 2>&1 | tee "$output"; then
   reason=$(sed -n 's/^ *Refused: //p' "$output" | tail -n 1)
   [ -z "$reason" ] || fail "$reason. Repeat the command with the correction, or give up with: fleetctl destroy --app $to"
-  fail "$to is not ready, for the reason above. If that is only the timeout, the recovery goes on: see $recipe/README.md"
+  fail "$to is not ready, for the reason above. If that is only the timeout, the recovery goes on: see $recipe/archive.md"
 fi
 # shellcheck disable=SC2016 # The instance's shell expands it.
 fleetctl exec --app "$to" db sh -c 'tail -n 1 "$STATE_DIRECTORY/data/recovered"' </dev/null
