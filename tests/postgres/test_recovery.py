@@ -3,6 +3,7 @@ import unittest
 from datetime import datetime, timezone
 from unittest import mock
 
+import bucket
 import recovery
 from fakes import RECIPE, InstanceTest
 from instance import Refusal
@@ -32,6 +33,18 @@ class ChoiceTest(unittest.TestCase):
         self.assertEqual("1", recovery.choose_archive(archives[:1], "pg", None).stanza)
         self.assertRaisesRegex(Refusal, r"pg/1 \(no backup\), pg/2", recovery.choose_archive, archives, "pg", None)
         self.assertRaisesRegex(Refusal, "pg/1", recovery.choose_archive, archives[:1], "pg", "2")
+
+
+class HostTest(unittest.TestCase):
+    def test_only_a_host_of_aws_follows_the_region(self):
+        login = {"AWS_ACCESS_KEY_ID": "ann", "AWS_SECRET_ACCESS_KEY": "key", "RESTIC_PASSWORD": "text"}
+        for host, region, expected in [
+            ("s3.amazonaws.com", "eu-central-1", "s3.eu-central-1.amazonaws.com"), ("s3.amazonaws.com", "", "s3.amazonaws.com"),
+            ("s3-eu-west-1.amazonaws.com", "eu-central-1", "s3.eu-central-1.amazonaws.com"), ("s3.example.com", "eu-1", "s3.example.com"),
+            ("s3.cn-north-1.amazonaws.com.cn", "cn-north-1", "s3.cn-north-1.amazonaws.com.cn"),
+        ]:
+            options = bucket.read_options(login | {"RESTIC_REPOSITORY": f"s3:{host}/shop/two", "AWS_DEFAULT_REGION": region})
+            self.assertEqual(expected, options["repo1-s3-endpoint"])
 
 
 class StartTest(InstanceTest):

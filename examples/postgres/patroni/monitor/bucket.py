@@ -5,6 +5,7 @@ from urllib.parse import urlsplit
 
 # As in s3.eu-central-1.amazonaws.com or s3.us-west-004.backblazeb2.com.
 REGION_IN_HOST = re.compile(r"s3[.-](?:dualstack\.)?([a-z]+(?:-[a-z]+)+-\d+)\.")
+AWS_HOST = re.compile(r"s3([.-][a-z]+(-[a-z]+)+-\d+)?\.amazonaws\.com")
 
 OPTIONAL = {"AWS_SESSION_TOKEN": "repo1-s3-token", "RESTIC_CACERT": "repo1-storage-ca-file"}
 
@@ -31,13 +32,18 @@ def read_options(variables: Mapping[str, str]) -> dict[str, str]:
     except ValueError as failure:
         raise UnfitBucket("RESTIC_REPOSITORY needs the form s3:https://HOST/BUCKET") from failure
 
-    region = REGION_IN_HOST.match(host)
+    in_host = REGION_IN_HOST.match(host)
+    region = variables.get("AWS_DEFAULT_REGION") or (in_host[1] if in_host else None)
+
+    # restic moves to the host of the region by itself, and pgBackRest does not.
+    if region and AWS_HOST.fullmatch(host):
+        host = f"s3.{region}.amazonaws.com"
     return {
         "repo1-type": "s3",
         "repo1-s3-endpoint": f"[{host}]" if ":" in host else host,
         "repo1-storage-port": str(port),
         "repo1-s3-uri-style": "path",
-        "repo1-s3-region": variables.get("AWS_DEFAULT_REGION") or (region[1] if region else "us-east-1"),
+        "repo1-s3-region": region or "us-east-1",
         "repo1-s3-bucket": name,
         "repo1-s3-key": variables["AWS_ACCESS_KEY_ID"],
         "repo1-s3-key-secret": variables["AWS_SECRET_ACCESS_KEY"],

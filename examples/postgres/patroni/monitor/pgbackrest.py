@@ -14,18 +14,20 @@ from pathlib import Path
 from typing import Any
 
 import bucket
-from instance import Instance
+from remedies import REMEDIES, WRONG_PASSWORD, find_remedy
 from wal import History, parse_position
 
 TIMEOUT_SECONDS = 120
 STATUS_MISSING = (1, 3)
 STATUS_ERROR = 99
-WRONG_PASSWORD = re.compile("CryptoError|FormatError")
 PACKAGE_IS_MISSING = "pgBackRest is missing: install pgbackrest on each member, and restart the instances"
 
 
 class PgBackRestError(Exception):
-    pass
+    def __init__(self, output: str, code: int | None = None) -> None:
+        super().__init__(summarize(output))
+        self.code = code
+        self.needs_person = find_remedy(output) is not None
 
 
 @dataclass(frozen=True)
@@ -62,13 +64,13 @@ def find_lack() -> str | None:
     return PACKAGE_IS_MISSING if shutil.which("pgbackrest") is None else None
 
 
-def write_config(instance: Instance, app: str, path: Path) -> None:
-    """Writes the options with which this instance uses the archives of an application."""
+def write_config(recipe: Path, app: str, path: Path) -> None:
+    """Writes the options for the archives of an application."""
     options = bucket.read_options(os.environ)
     config = configparser.ConfigParser(interpolation=None, delimiters="=")
-    config.read_string((instance.recipe / "pgbackrest.conf").read_text(encoding="utf-8-sig"))
+    config.read_string((recipe / "pgbackrest.conf").read_text(encoding="utf-8-sig"))
     options["repo1-path"] += f"/{app}"
-    options["lock-path"] = options["spool-path"] = str(instance.runtime)
+    options["lock-path"] = options["spool-path"] = str(path.parent)
     config.read_dict({"global": options})
     with path.open("w") as file:
         config.write(file, space_around_delimiters=False)
@@ -87,7 +89,7 @@ class PgBackRest:
         except subprocess.TimeoutExpired as failure:
             raise PgBackRestError(f"pgbackrest has not ended within {timeout} seconds") from failure
         if result.returncode != 0:
-            raise PgBackRestError(summarize(result.stderr or result.stdout))
+            raise PgBackRestError(result.stderr or result.stdout, result.returncode)
         return result.stdout
 
     def list_archives(self, *options: str) -> list[Archive]:
@@ -95,12 +97,12 @@ class PgBackRest:
         output = self.run("info", "--output=json", *options)
 
         # With a wrong password the output quotes undecrypted bytes, and is no JSON.
-        if WRONG_PASSWORD.search(output):
-            raise PgBackRestError(summarize(output))
+        if re.search(WRONG_PASSWORD, output):
+            raise PgBackRestError(output)
         for stanza in json.loads(output):
             status = stanza["status"]
             if status["code"] == STATUS_ERROR:
-                raise PgBackRestError(summarize(stanza["repo"][0]["status"].get("message", status["message"])))
+                raise PgBackRestError(stanza["repo"][0]["status"].get("message", status["message"]))
             if status["code"] not in STATUS_MISSING:
                 archives.append(parse_archive(stanza))
         return archives
@@ -127,8 +129,12 @@ def parse_archive(stanza: dict[str, Any]) -> Archive:
 
 
 def summarize(output: str) -> str:
-    """The cause is in the first lines, and an answer of S3 in its element Message."""
-    if WRONG_PASSWORD.search(output):
-        return "the password does not open the archive: if RESTIC_PASSWORD has changed, add the old one as PGBACKREST_REPO1_CIPHER_PASS"
-    lines = [line.strip() for line in output[max(output.find("ERROR:"), 0):].splitlines() if line.strip()]
-    return " ".join([*lines[:2], *re.findall("<Message>(.*?)</Message>", output)[:1]])
+    """The cause is in the first lines, and an answer of S3 in its element Message. After a wrong password they quote undecrypted bytes."""
+    remedy = find_remedy(output)
+    if remedy == REMEDIES[WRONG_PASSWORD]:
+        return remedy
+    start = re.search("HTTP request failed", output) or re.search("ERROR:", output)
+    lines = [line.strip() for line in output[start.start() if start else 0:].partition("***")[0].splitlines() if line.strip()]
+    details = [found[0] for pattern in ("<Message>(.*?)</Message>", r"x-amz-bucket-region: \S+") if (found := re.findall(pattern, output))]
+    cause = " ".join([*lines[:2], *details])
+    return cause if remedy is None else f"{remedy} ({cause})"

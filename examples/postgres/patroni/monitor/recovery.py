@@ -20,6 +20,7 @@ from instance import Instance, Refusal, log
 from keys import EtcdError, Keys
 from pgbackrest import Archive, Backup, PgBackRest, PgBackRestError
 from replay import Replay
+from retries import persist, restore_command
 from wal import History, history_name
 
 # A source that still runs has pushed its present segment by then.
@@ -91,12 +92,12 @@ def recover(instance: Instance, keys: Keys, source: str, moment: datetime | None
     deadline = time.monotonic() + ARCHIVE_DELAY_SECONDS
     app, _, stanza = source.partition("/")
     config = instance.runtime / "source.conf"
-    pgbackrest.write_config(instance, app, config)
+    pgbackrest.write_config(instance.recipe, app, config)
     reader = PgBackRest(config)
-    archives = reader.list_archives()
+    archives = persist(reader.list_archives)
     archive = choose_archive(archives, app, stanza or find_own_stanza(app))
     programs = versions.find_programs(versions.accept(archive.version))
-    history = read_history(reader, archive)
+    history = persist(lambda: read_history(reader, archive))
     backups = archive.backups_on(history)
     backup = choose_backup(backups, moment)
     if backup is None:
@@ -106,9 +107,11 @@ def recover(instance: Instance, keys: Keys, source: str, moment: datetime | None
     data = instance.state / "recovering"
     shutil.rmtree(data, ignore_errors=True)
     options = [f"--stanza={archive.stanza}", f"--pg1-path={data}"]
-    reader.run("restore", *options, f"--set={backup.label}", "--type=none", timeout=None)
 
-    replay = Replay(instance, programs, data, reader.command_line(*options, "archive-get"), history.timeline)
+    # With --delta, a further attempt keeps the files that it has.
+    persist(lambda: reader.run("restore", *options, f"--set={backup.label}", "--type=none", "--delta", timeout=None))
+
+    replay = Replay(instance, programs, data, restore_command(config, *options), history.timeline)
     while not replay.run(moment):
         last_commit = replay.last_commit or format_time(backup.ended)
         if resumed := next((format_time(one.ended + 1) for one in backups if one.start > replay.position), None):

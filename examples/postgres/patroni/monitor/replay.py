@@ -1,7 +1,6 @@
 """Lets PostgreSQL replay an archive's log on a restored backup. It takes no clients meanwhile, and archives nothing."""
 import os
 import re
-import shlex
 import signal
 import subprocess
 from contextlib import closing
@@ -21,16 +20,13 @@ LAST_POSITION = re.compile(r"redo done at (\S+)")
 
 
 class Replay:
-    def __init__(self, instance: Instance, programs: Path, data: Path, fetch_command: list[str], timeline: int) -> None:
+    def __init__(self, instance: Instance, programs: Path, data: Path, restore_command: str, timeline: int) -> None:
         self._instance = instance
         self._programs = programs
         self._data = data
         self._sockets = instance.runtime / "recovering"
         self.last_commit: str | None = None
         self.position = 0
-
-        # PostgreSQL takes any error for the end of the log, unless its code is above 125. pgBackRest ends with 1 for a missing file.
-        restore_command = f"{shlex.join(fetch_command)} %f %p || exit $(($? == 1 ? 1 : 255))"
         self._settings = {
             "restore_command": restore_command,
             "recovery_target_timeline": str(timeline),

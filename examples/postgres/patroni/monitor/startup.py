@@ -34,7 +34,7 @@ def try_to_prepare(instance: Instance, keys: Keys, archives: bool) -> Path:
     programs = versions.find_programs(versions.choose(instance, keys))
 
     if archives:
-        pgbackrest.write_config(instance, instance.app, instance.runtime / "pgbackrest.conf")
+        pgbackrest.write_config(instance.recipe, instance.app, instance.runtime / "pgbackrest.conf")
     config["postgresql"]["bin_dir"] = str(programs)
     add_archive(instance, config, shared, archives)
     Path(os.environ["PATRONICTL_CONFIG_FILE"]).write_text(yaml.safe_dump(config))
