@@ -13,6 +13,10 @@ TEN = datetime(2026, 12, 24, 10, tzinfo=timezone.utc)
 LATER = TEN.timestamp() + 60
 
 
+def archive(stanza, *ends):
+    return Archive(stanza, "15", "", [Backup("", True, 0, int(TEN.timestamp()) + seconds, 1, 0, 0) for seconds in ends])
+
+
 class ChoiceTest(unittest.TestCase):
     def test_a_time_can_be_written_as_date_and_psql_print_it(self):
         for text in "T10:00:00Z", " 10:00 UTC", " 10:00:00.000+00", "T11:00:00+01:00", " 05:00:00 -0500", " 10:00:00 Z", "T10:00:00,0UTC":
@@ -33,6 +37,19 @@ class ChoiceTest(unittest.TestCase):
         self.assertEqual("1", recovery.choose_archive(archives[:1], "pg", None).stanza)
         self.assertRaisesRegex(Refusal, r"pg/1 \(no backup\), pg/2", recovery.choose_archive, archives, "pg", None)
         self.assertRaisesRegex(Refusal, "pg/1", recovery.choose_archive, archives[:1], "pg", "2")
+
+    def test_the_archive_that_a_failed_attempt_has_begun_is_passed_over(self):
+        for ends in [], [60]:
+            archives = [archive("lost", -60), archive("attempt", *ends)]
+            self.assertEqual("lost", recovery.find_stanza(archives, "attempt", False, TEN))
+        self.assertEqual("lost", recovery.find_stanza([archive("lost", -60), archive("attempt")], "attempt", False, None))
+
+    def test_a_database_that_exists_never_gets_the_archive_of_another(self):
+        self.assertEqual("own", recovery.find_stanza([archive("other", -60), archive("own")], "own", True, TEN))
+
+    def test_the_key_of_a_lost_database_decides_only_if_no_other_archive_is_newer(self):
+        archives = [archive("old", -90), archive("new", -60)]
+        self.assertEqual(["new", None, None], [recovery.find_stanza(archives, named, False, TEN) for named in ("new", "old", None)])
 
 
 class HostTest(unittest.TestCase):

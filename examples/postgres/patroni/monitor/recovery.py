@@ -17,7 +17,7 @@ import settings
 import versions
 from archiver import format_time
 from instance import Instance, Refusal, log
-from keys import EtcdError, Keys
+from keys import Keys
 from pgbackrest import Archive, Backup, PgBackRest, PgBackRestError
 from replay import Replay
 from retries import persist, restore_command
@@ -63,6 +63,14 @@ def parse_time(text: str, now: float) -> datetime | None:
     return moment
 
 
+def find_stanza(archives: list[Archive], named: str | None, exists: bool, moment: datetime | None) -> str | None:
+    """The key of a database that is gone is only a hint, because a failed recovery or an old backup of the cluster may have left it."""
+    ends = {archive.stanza: backup.ended for archive in archives if (backup := choose_backup(archive.all_backups, moment))}
+    if (exists and named) or not ends or ends.get(named or "") == max(ends.values()):
+        return named
+    return next(iter(ends)) if len(ends) == 1 else None
+
+
 def choose_archive(archives: list[Archive], app: str, stanza: str | None) -> Archive:
     """Never guesses among several, because one can belong to another cluster."""
     chosen = [archive for archive in archives if stanza in (None, archive.stanza)]
@@ -95,13 +103,14 @@ def recover(instance: Instance, keys: Keys, source: str, moment: datetime | None
     pgbackrest.write_config(instance.recipe, app, config)
     reader = PgBackRest(config)
     archives = persist(reader.list_archives)
-    archive = choose_archive(archives, app, stanza or find_own_stanza(app))
+    archive = choose_archive(archives, app, stanza or find_stanza(archives, *read_keys(app), moment))
     programs = versions.find_programs(versions.accept(archive.version))
     history = persist(lambda: read_history(reader, archive))
     backups = archive.backups_on(history)
     backup = choose_backup(backups, moment)
     if backup is None:
-        raise Refusal(f"no backup has ended before that time. The bucket has {', '.join(describe(app, one) for one in archives)}")
+        raise Refusal(f"no backup has ended before that time in {app}/{archive.stanza}: choose a later time, or name another archive. "
+                      f"The bucket has {', '.join(describe(app, one) for one in archives)}")
 
     log(f"Restoring the backup of {format_time(backup.ended)} from {app}/{archive.stanza}.")
     data = instance.state / "recovering"
@@ -128,12 +137,10 @@ def recover(instance: Instance, keys: Keys, source: str, moment: datetime | None
     subprocess.run(["sync", instance.state], check=True)
 
 
-def find_own_stanza(app: str) -> str | None:
-    """The instance's login opens only its own keys, but those of others are readable without one."""
-    try:
-        return Keys(app, headers={}).get("archive")
-    except EtcdError:
-        return None
+def read_keys(app: str) -> tuple[str | None, bool]:
+    """Returns the archive that etcd names, and whether its database exists. The keys of others are readable without a login."""
+    keys = Keys(app, headers={})
+    return keys.get("archive"), bool(keys.get(f"{app}/initialize"))
 
 
 def read_history(reader: PgBackRest, archive: Archive) -> History:
