@@ -2,17 +2,43 @@
 # recover.sh FROM TO TIME [OPTION…]: deploys the new application TO with all databases and roles that FROM had at TIME.
 # TIME has a zone, as in 2026-12-24T10:00:00Z, or is "latest". The options go to 'fleetctl deploy', after the values of postgres.values.
 # FROM need not exist any more, because only its archive is read.
+# recover.sh --replace APP TIME: puts APP itself back to TIME, and sets its present files aside.
+# recover.sh --undo APP: returns to the files that the last --replace has set aside.
 set -euo pipefail
 recipe=$(dirname "$0")
 
 fail() { echo "recover.sh: $*" >&2; exit 1; }
 
+# Sets app and archive.
+read_source() {
+  [[ $1 =~ ^([a-z][a-z0-9-]*)(/([a-z0-9-]+))?$ ]] || fail "'$1' is neither APP nor APP/ARCHIVE"
+  app=${BASH_REMATCH[1]} archive=${BASH_REMATCH[3]:-}
+}
+
+check_time() {
+  local moment='^[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)? ?(Z|UTC|[+-][0-9]{2}(:?[0-9]{2})?)$'
+  [[ $1 = latest || $1 =~ $moment ]] || fail "'$1' is not 'latest', and no time with a zone, such as 2026-12-24T10:00:00+01:00"
+}
+
+case ${1:-} in
+  --replace)
+    [ $# = 3 ] || fail "name only the application and the time, as in: $0 --replace pg 2026-12-24T10:00:00Z"
+    read_source "$2"
+    check_time "$3"
+    exec "$recipe/scripts/replace" "$app" replace "$archive" "$3"
+    ;;
+  --undo)
+    [ $# = 2 ] || fail "name only the application, as in: $0 --undo pg"
+    read_source "$2"
+    exec "$recipe/scripts/replace" "$app" undo "$archive"
+    ;;
+esac
+
 [ $# -ge 3 ] || fail "name the source, the new application and the time, as in: $0 pg rescue latest --set DB_PORT=5434 --set API_PORT=8009"
 from=$1 to=$2 time=$3
 shift 3
-moment='^[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)? ?(Z|UTC|[+-][0-9]{2}(:?[0-9]{2})?)$'
-[[ $from =~ ^[a-z][a-z0-9-]*(/[a-z0-9-]+)?$ ]] || fail "'$from' is neither APP nor APP/ARCHIVE"
-[[ $time = latest || $time =~ $moment ]] || fail "'$time' is not 'latest', and no time with a zone, such as 2026-12-24T10:00:00+01:00"
+read_source "$from"
+check_time "$time"
 
 # This is the longest timeout. A recovery that fails ends the deployment at once.
 [[ " $*" = *' --timeout'* ]] || set -- --timeout 1h "$@"

@@ -11,9 +11,12 @@ from unittest import mock
 
 import pgbackrest
 import recovery
+import replace
+import switch
 from fakes import RECIPE, FakeKeys
 from instance import Instance, Refusal
 from servers import PORT, Bucket, Postgres, run
+from test_switch import Keys
 
 
 class ArchiveTest(unittest.TestCase):
@@ -120,3 +123,26 @@ class TrialTest(unittest.TestCase):
 
     def test_a_store_without_https_leaves_the_dumps(self):
         self.check(0, "WARNING: the database will have no recovery", RESTIC_REPOSITORY="sftp:localhost:/backups")
+
+
+class ReplaceTest(ArchiveTest):
+    def test_the_copy_has_the_rows_of_that_time_the_passwords_of_today_and_a_system_id_of_its_own(self):
+        moment = self.postgres.sql("SELECT now()")
+        self.postgres.sql("DELETE FROM notes; ALTER ROLE ann PASSWORD 'new'; DROP ROLE bob; CREATE ROLE eve IN ROLE ann PASSWORD 'eve'")
+        passwords = "SELECT rolname, rolpassword FROM pg_authid WHERE rolname IN ('ann', 'eve') ORDER BY 1"
+        keys = Keys(**{"pg/initialize": switch.read_system(self.source.data)})
+
+        replace.replace(self.source, keys, [replace.survey(self.source, keys)], "first", moment)
+
+        system = keys.get("pg/initialize")
+        self.assertNotEqual(switch.read_system(self.source.data), system)
+        self.assertEqual("0", self.postgres.sql("SELECT count(*) FROM notes"))
+
+        # Patroni starts each database as a standby.
+        data = self.source.state / "aside" / system
+        (data / "standby.signal").touch()
+        with Postgres(data, self.root) as copy:
+            self.assertEqual(["1", "2", "3", "bob", "t", system], copy.sql("""
+                TABLE notes; SELECT to_regrole('bob'); SELECT pg_has_role('eve', 'ann', 'member');
+                SELECT system_identifier FROM pg_control_system()""").split())
+            self.assertEqual(self.postgres.sql(passwords), copy.sql(passwords))

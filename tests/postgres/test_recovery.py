@@ -45,7 +45,8 @@ class ChoiceTest(unittest.TestCase):
         self.assertEqual("lost", recovery.find_stanza([archive("lost", -60), archive("attempt")], "attempt", False, None))
 
     def test_a_database_that_exists_never_gets_the_archive_of_another(self):
-        self.assertEqual("own", recovery.find_stanza([archive("other", -60), archive("own")], "own", True, TEN))
+        for named in "own", None:
+            self.assertEqual(named, recovery.find_stanza([archive("other", -60), archive("own")], named, True, TEN))
 
     def test_the_key_of_a_lost_database_decides_only_if_no_other_archive_is_newer(self):
         archives = [archive("old", -90), archive("new", -60)]

@@ -94,6 +94,78 @@ public sealed class ArchiveTests
         await site.AssertNoRowIsLostAsync();
     }
 
+    [Fact]
+    public async Task Production_goes_back_and_forth_under_its_own_name_and_keeps_each_write_after_the_switch()
+    {
+        SkipUnlessSoaking("archive");
+        await using var site = await CreateAsync();
+        await site.FormClusterAsync();
+        await site.DeployAsync();
+        await site.AwaitArchiveAsync();
+        long first = await PassSecondAsync();
+        await site.FollowAsync("Put production back");
+        await site.AwaitArchiveAsync();
+
+        long second = await PassSecondAsync();
+        await site.SqlAsync("DELETE FROM categories; ALTER ROLE probe PASSWORD 'today'");
+        double switched = await SwitchAsync(site, $"--replace pg {Format(second)}");
+        Assert.DoesNotContain(await site.FindLostRowsAsync("pg"), time => time > second - 2 && time < second - 0.5);
+        await site.Laptop.TypeAsync(
+            $"fleetctl exec --app pg db env PGPASSWORD=today psql -h 10.0.0.{await site.FindAsync("primary")} -U probe app -c ''");
+        Assert.Equal(switched, await SwitchAsync(site, $"--replace pg {Format(second)}"));
+
+        // The lost primary has the files of the second replacement, and misses the third one.
+        await site.SettleAsync();
+        int away = await site.FindAsync("primary");
+        var boot = await site.Faults[away].CutPowerAsync();
+        site.Members.Remove(away);
+        site.Members.Add(away);
+        await site.AwaitRowAsync();
+        double third = await SwitchAsync(site, $"--replace pg {Format(first)}");
+        await boot();
+        await site.SettleAsync();
+        Assert.DoesNotContain(await site.FindLostRowsAsync("pg"), time => time < first - 0.5 || time > third);
+        Assert.Equal("", await site.SqlAsync("SELECT to_regclass('prices')"));
+
+        double undone = await SwitchAsync(site, "--undo pg");
+        Assert.Equal(undone, await SwitchAsync(site, "--undo pg"));
+        Assert.DoesNotContain(await site.FindLostRowsAsync("pg"), time => time > switched && time < third);
+        await site.AwaitArchiveAsync();
+
+        await site.Laptop.TypeAsync(
+            """for n in 1 2 3; do fleetctl exec --app pg db@$n sh -c 'rm -rf "$STATE_DIRECTORY/aside"'; done""");
+        await site.Laptop.FailsAsync(
+            $"{Recover} --undo $({Recover} --undo pg | grep -o 'pg/[0-9]*')", "its files are deleted or down there");
+        await LoadDumpAsync(site);
+    }
+
+    /// <summary>Returns the time of the switch, after which no acknowledged row may be missing.</summary>
+    private static async Task<double> SwitchAsync(FailoverSite site, string arguments)
+    {
+        double begun = Now;
+        string output = await site.Laptop.TypeAsync($"{Recover} {arguments}");
+        double ended = Now;
+        double switched = DateTimeOffset.Parse(output.Split("Since ")[1].Split(',')[0], CultureInfo.InvariantCulture).ToUnixTimeSeconds();
+        Report($"{arguments}: takes {ended - begun:0} s, and writes pause for {await site.MeasurePauseAsync(begun):0.0} s");
+        Assert.DoesNotContain(await site.FindLostRowsAsync("pg"), time => time > switched);
+        return switched;
+    }
+
+    /// <summary>The program keeps writing, so it has all rights on the loaded tables.</summary>
+    private static async Task LoadDumpAsync(FailoverSite site)
+    {
+        const string Load = "examples/postgres/load.sh pg app";
+        await site.Laptop.TypeAsync("fleetctl exec --app pg db pg_dump -Fc app >app.dump; head -c 50000 app.dump >cut.dump");
+        await site.Laptop.FailsAsync($"{Load} <cut.dump", "app is unchanged");
+        double begun = Now;
+        string output = await site.Laptop.TypeAsync($"{Load} <app.dump");
+        double loaded = Now;
+        Report($"a dump is loaded in {loaded - begun:0} s, and writes pause for {await site.MeasurePauseAsync(begun):0.0} s");
+        Assert.DoesNotContain(await site.FindLostRowsAsync("pg"), time => time > loaded);
+        Assert.Equal("app", await site.SqlAsync("SELECT tableowner FROM pg_tables WHERE tablename = 'prices'"));
+        await site.Laptop.TypeAsync($"fleetctl exec --app pg db dropdb {output.Split("stays as ")[1].Split(' ')[0]}");
+    }
+
     private static string Format(long second) =>
         DateTimeOffset.FromUnixTimeSeconds(second).ToString("s", CultureInfo.InvariantCulture) + "Z";
 

@@ -33,6 +33,11 @@ class Keys:
         node = self._request("GET", key, {})
         return None if node is None else str(node["value"])
 
+    def get_current(self, key: str) -> str | None:
+        """It needs a quorum."""
+        node = self._request("GET", key, {"quorum": "true"})
+        return None if node is None else str(node["value"])
+
     def get_tree(self, key: str) -> dict[str, str]:
         """Returns the values by their paths below the key. It needs a quorum, so they are current."""
         values = {}
@@ -49,10 +54,11 @@ class Keys:
         if self.get(key) != value:
             self._request("PUT", key, {"value": value})
 
-    def swap(self, key: str, old: str | None, new: str) -> bool:
+    def swap(self, key: str, old: str | None, new: str, ttl: int | None = None) -> bool:
         """Returns False if the key no longer has the old value."""
         condition = {"prevExist": "false"} if old is None else {"prevValue": old}
-        return self._request("PUT", key, {"value": new, **condition}) is not None
+        lease = {} if ttl is None else {"ttl": str(ttl)}
+        return self._request("PUT", key, {"value": new, **condition, **lease}) is not None
 
     def delete(self, key: str, old: str) -> None:
         self._request("DELETE", key, {"prevValue": old})

@@ -9,6 +9,10 @@ def read_id(data: Path) -> str | None:
         return None
 
 
+def read_description(data: Path) -> str:
+    return (data / "recovered").read_text().splitlines()[-1] if read_id(data) else ""
+
+
 def write(data: Path, recovery_id: str, description: str) -> None:
     """recover.sh prints the description."""
     (data / "recovered").write_text(f"{recovery_id}\n{description}\n")

@@ -42,6 +42,9 @@ class Backup:
     start: int
     stop: int
 
+    # The bytes that it has after a restore.
+    size: int = 0
+
 
 @dataclass(frozen=True)
 class Archive:
@@ -122,6 +125,7 @@ def parse_archive(stanza: dict[str, Any]) -> Archive:
             timeline=int(backup["archive"]["stop"][:8], 16),
             start=parse_position(backup["lsn"]["start"]),
             stop=parse_position(backup["lsn"]["stop"]),
+            size=backup["info"]["size"],
         )
         for backup in stanza["backup"]
     ]

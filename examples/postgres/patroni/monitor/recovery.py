@@ -6,21 +6,22 @@ when they are complete, so an interrupted recovery begins again, and never passe
 import os
 import re
 import shutil
-import subprocess
 import time
+from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
 
 import origin
 import pgbackrest
 import settings
+import switch
 import versions
 from archiver import format_time
 from instance import Instance, Refusal, log
-from keys import Keys
+from keys import EtcdError, Keys
 from pgbackrest import Archive, Backup, PgBackRest, PgBackRestError
 from replay import Replay
-from retries import persist, restore_command
+from retries import Result, persist, restore_command
 from wal import History, history_name
 
 # A source that still runs has pushed its present segment by then.
@@ -34,19 +35,18 @@ def prepare(instance: Instance, keys: Keys) -> None:
             raise Refusal(f"{instance.state} has the data of an earlier database: recover under another name")
         return
     if instance.name == "db1" and not keys.get(f"{instance.app}/initialize"):
+        source, data = os.environ["RECOVER_FROM"], instance.state / "recovering"
         try:
-            recover(instance, keys, os.environ["RECOVER_FROM"], parse_time(os.environ["RECOVER_TIME"], time.time()))
-        except PgBackRestError as failure:
-            raise Refusal(f"cannot read the archive: {failure}") from failure
+            replay = recover(instance, source, parse_time(os.environ["RECOVER_TIME"], time.time()), data)
+            settings.inherit(instance, keys, settings.read_cached(data))
+            origin.write(data, os.environ["RECOVER_ID"], f"{instance.app} has the commits of {source} up to {replay.last_commit}.")
+            replay.publish(instance.data)
         finally:
-            shutil.rmtree(instance.state / "recovering", ignore_errors=True)
+            shutil.rmtree(data, ignore_errors=True)
         return
 
     log("This instance waits for db@1, which recovers the database.")
-
-    # Patroni writes this key after the promotion, which would spoil a copy that has begun before.
-    while not keys.get(f"{instance.app}/history"):
-        time.sleep(1)
+    switch.await_promotion(instance.app, keys)
 
 
 def parse_time(text: str, now: float) -> datetime | None:
@@ -66,7 +66,7 @@ def parse_time(text: str, now: float) -> datetime | None:
 def find_stanza(archives: list[Archive], named: str | None, exists: bool, moment: datetime | None) -> str | None:
     """The key of a database that is gone is only a hint, because a failed recovery or an old backup of the cluster may have left it."""
     ends = {archive.stanza: backup.ended for archive in archives if (backup := choose_backup(archive.all_backups, moment))}
-    if (exists and named) or not ends or ends.get(named or "") == max(ends.values()):
+    if exists or not ends or ends.get(named or "") == max(ends.values()):
         return named
     return next(iter(ends)) if len(ends) == 1 else None
 
@@ -94,7 +94,8 @@ def choose_backup(backups: list[Backup], moment: datetime | None) -> Backup | No
     return earlier[-1] if earlier else None
 
 
-def recover(instance: Instance, keys: Keys, source: str, moment: datetime | None) -> None:
+def recover(instance: Instance, source: str, moment: datetime | None, data: Path, admit: Callable[[int], None] = lambda _: None) -> Replay:
+    """Fills the directory with a database that has stopped cleanly. admit can refuse its size."""
     if lack := pgbackrest.find_lack():
         raise Refusal(lack)
     deadline = time.monotonic() + ARCHIVE_DELAY_SECONDS
@@ -102,23 +103,24 @@ def recover(instance: Instance, keys: Keys, source: str, moment: datetime | None
     config = instance.runtime / "source.conf"
     pgbackrest.write_config(instance.recipe, app, config)
     reader = PgBackRest(config)
-    archives = persist(reader.list_archives)
-    archive = choose_archive(archives, app, stanza or find_stanza(archives, *read_keys(app), moment))
+    archives = read(reader.list_archives)
+    archive = choose_archive(archives, app, stanza or find_stanza(archives, *read_keys(app, moment), moment))
     programs = versions.find_programs(versions.accept(archive.version))
-    history = persist(lambda: read_history(reader, archive))
+    history = read(lambda: read_history(reader, archive))
     backups = archive.backups_on(history)
     backup = choose_backup(backups, moment)
     if backup is None:
         raise Refusal(f"no backup has ended before that time in {app}/{archive.stanza}: choose a later time, or name another archive. "
                       f"The bucket has {', '.join(describe(app, one) for one in archives)}")
 
+    admit(backup.size)
     log(f"Restoring the backup of {format_time(backup.ended)} from {app}/{archive.stanza}.")
-    data = instance.state / "recovering"
     shutil.rmtree(data, ignore_errors=True)
     options = [f"--stanza={archive.stanza}", f"--pg1-path={data}"]
 
     # With --delta, a further attempt keeps the files that it has.
-    persist(lambda: reader.run("restore", *options, f"--set={backup.label}", "--type=none", "--delta", timeout=None))
+    command = ["restore", *options, f"--set={backup.label}", "--type=none", "--delta"]
+    read(lambda: reader.run(*command, timeout=None))
 
     replay = Replay(instance, programs, data, restore_command(config, *options), history.timeline)
     while not replay.run(moment):
@@ -126,21 +128,29 @@ def recover(instance: Instance, keys: Keys, source: str, moment: datetime | None
         if resumed := next((format_time(one.ended + 1) for one in backups if one.start > replay.position), None):
             raise Refusal(f"the archive has a gap at that time: choose one before {last_commit}, or from {resumed}")
         if time.monotonic() > deadline:
-            raise Refusal(f"the archive has no commit after that time, and its last one is of {last_commit}: choose that by 'latest'")
+            raise Refusal(f"the archive has no commit after that time, and its last one is of {last_commit}: "
+                          f"choose that by {app}/{archive.stanza} and 'latest'")
         time.sleep(5)
-
-    settings.inherit(instance, keys, settings.read_cached(data))
-    last_commit = replay.last_commit or f"the backup of {format_time(backup.ended)}"
-    origin.write(data, os.environ["RECOVER_ID"], f"{instance.app} has the commits of {app} up to {last_commit}.")
-    subprocess.run([programs / "initdb", "--sync-only", data], check=True, stdout=subprocess.DEVNULL)
-    data.rename(instance.data)
-    subprocess.run(["sync", instance.state], check=True)
+    replay.last_commit = replay.last_commit or f"the backup of {format_time(backup.ended)}"
+    return replay
 
 
-def read_keys(app: str) -> tuple[str | None, bool]:
-    """Returns the archive that etcd names, and whether its database exists. The keys of others are readable without a login."""
+def read(call: Callable[[], Result]) -> Result:
+    try:
+        return persist(call)
+    except PgBackRestError as failure:
+        raise Refusal(f"cannot read the archive: {failure}") from failure
+
+
+def read_keys(app: str, moment: datetime | None) -> tuple[str | None, bool]:
+    """Returns the archive of the database that was live at that time, and whether the application has one. Reading needs no login."""
     keys = Keys(app, headers={})
-    return keys.get("archive"), bool(keys.get(f"{app}/initialize"))
+    try:
+        system, record = switch.read(app, keys.get)
+        later = (stanza for second, _, stanza in record.history if moment is not None and moment.timestamp() < second)
+        return next(later, keys.get("archive")), bool(system)
+    except EtcdError:
+        return None, True
 
 
 def read_history(reader: PgBackRest, archive: Archive) -> History:

@@ -9,14 +9,17 @@ import yaml
 import pgbackrest
 import recovery
 import settings
+import switch
 import versions
 from instance import Instance, Refusal, log
 from keys import EtcdError, Keys
+from loops import repeat
 from settings import Settings
 
 
 def prepare(instance: Instance, keys: Keys, archives: bool) -> Path:
     """Writes the files of Patroni and pgBackRest, and returns the directory of PostgreSQL's programs. It waits for etcd."""
+    repeat("The watch for a switch", 2, switch.watch(instance.app, keys))
     while True:
         try:
             return try_to_prepare(instance, keys, archives)
@@ -29,8 +32,11 @@ def try_to_prepare(instance: Instance, keys: Keys, archives: bool) -> Path:
     remove_unfinished_copy(instance)
     config = read_config(instance)
     shared = settings.apply(instance, keys, config["bootstrap"]["dcs"])
-    if os.environ["RECOVER_ID"]:
+
+    # The values of a recovery stay in the unit when its database is replaced.
+    if os.environ["RECOVER_ID"] and keys.get(switch.KEY) is None:
         recovery.prepare(instance, keys)
+    switch.follow(instance, keys)
     programs = versions.find_programs(versions.choose(instance, keys))
 
     if archives:
