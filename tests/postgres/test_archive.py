@@ -5,6 +5,7 @@ import unittest
 from unittest import mock
 
 import archiver
+import backlog
 import bucket
 from catchup import CatchUp
 from cluster import Cluster
@@ -162,21 +163,28 @@ class ArchiverTest(InstanceTest):
 
 
 class PushTest(InstanceTest):
-    def push(self, queued, free_mib=100_000, pgbackrest="exit 49", elapsed=0):
-        """Returns the exit code, and whether pgBackRest was asked."""
+    def queue(self, count):
+        for number in range(count):
+            self.write(f"pg_wal/archive_status/{name(1, number)}.ready")
+            self.write(f"pg_wal/{name(1, number)}")
+            os.truncate(self.instance.data / "pg_wal" / name(1, number), SEGMENT)
+
+    def limit(self, free_mib=100_000):
+        with mock.patch("backlog.find_free_bytes", return_value=free_mib << 20):
+            backlog.limit(self.instance)
+
+    def push(self, queued, pgbackrest="exit 49", elapsed=0, number=0):
+        """Returns the exit code, and whether pgBackRest was asked. The options of df differ between GNU and uutils, so it fails here."""
         runtime = self.instance.runtime
-        for program, script in {"pgbackrest": f"touch {runtime}/asked; {pgbackrest}", "df": f"echo Avail; echo {free_mib}"}.items():
+        for program, script in {"pgbackrest": f"touch {runtime}/asked; {pgbackrest}", "df": "exit 1"}.items():
             (runtime / program).write_text(f"#!/bin/sh\n{script}\n")
             (runtime / program).chmod(0o755)
         (runtime / "stanza").write_text("stanza")
         (runtime / "asked").unlink(missing_ok=True)
-        for number in range(queued):
-            self.write(f"pg_wal/archive_status/{name(1, number)}.ready")
-        self.write("pg_wal/segment")
-        os.truncate(self.instance.data / "pg_wal/segment", SEGMENT)
-        variables = {"PATH": f"{runtime}:/usr/bin:/bin", "RUNTIME_DIRECTORY": runtime, "STATE_DIRECTORY": self.instance.state}
+        self.queue(queued)
+        variables = {"PATH": f"{runtime}:{os.environ['PATH']}", "RUNTIME_DIRECTORY": runtime, "STATE_DIRECTORY": self.instance.state}
         variables["SECONDS"] = str(elapsed)
-        command = [self.instance.recipe / "pgbackrest-push", "pg_wal/segment"]
+        command = [self.instance.recipe / "pgbackrest-push", f"pg_wal/{name(1, number)}"]
         result = subprocess.run(command, cwd=self.instance.data, env=variables, capture_output=True, timeout=60)
         return result.returncode, (runtime / "asked").exists()
 
@@ -229,13 +237,29 @@ class PushTest(InstanceTest):
         self.assertEqual((0, True), self.push(queued=1, pgbackrest="exit 0"))
 
     def test_a_push_that_hangs_ends_when_the_queue_gets_too_long(self):
-        self.assertEqual((0, True), self.push(queued=256, pgbackrest="touch pg_wal/archive_status/next.ready; exec sleep 600"))
+        self.queue(257)
+        self.limit()
+        listing = self.instance.runtime / "dropped-log"
+        later = listing.rename(listing.with_name("later"))
+        self.assertEqual((0, True), self.push(queued=257, pgbackrest=f"mv {later} {listing}; exec sleep 600"))
 
-    def test_a_long_queue_loses_its_oldest_segment(self):
-        self.assertEqual((0, False), self.push(queued=257))
+    def test_a_long_queue_loses_only_its_oldest_segment(self):
+        self.queue(257)
+        self.limit()
+        self.assertEqual([(0, False), (1, True)], [self.push(queued=257, number=number) for number in (0, 1)])
 
-    def test_a_small_disk_allows_only_a_short_queue(self):
-        self.assertEqual((0, False), self.push(queued=20, free_mib=300))
+    def test_a_small_disk_allows_only_a_short_queue_until_it_has_room(self):
+        self.queue(20)
+        for free_mib, is_pushed in (319, False), (320, True):
+            self.limit(free_mib)
+            self.assertEqual((0, is_pushed), self.push(queued=20, pgbackrest="exit 0"))
+
+    def test_a_segment_is_pushed_while_the_free_space_is_unknown(self):
+        self.queue(20)
+        self.limit(free_mib=0)
+        with mock.patch("backlog.find_free_bytes", side_effect=OSError):
+            self.assertRaises(OSError, backlog.limit, self.instance)
+        self.assertEqual((0, True), self.push(queued=20, pgbackrest="exit 0"))
 
 
 class FetchTest(InstanceTest):

@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 
+import backlog
 import health
 import pgbackrest
 import startup
@@ -46,6 +47,7 @@ def run(instance: Instance) -> int:
     repeat("The settings for this machine", 1, overrides.follow_disk)
     repeat("The view of the cluster", 2, handover.refresh)
     repeat("The catch-up", 2, CatchUp(instance, database, lambda: handover.cluster).look)
+    repeat("The queue of the archive", 1, lambda: backlog.limit(instance))
     repeat("The archive", 2, Archiver(instance, keys, database, programs, lack).look)
 
     while patroni.poll() is None:
