@@ -39,6 +39,10 @@ postgresql:
   # These parameters prevail over those above, and over patronictl.
   parameters:
     unix_socket_directories: RUNTIME_DIRECTORY
+    # monitor/commits.py needs these three to notice a cancelled commit.
+    log_destination: stderr
+    log_min_messages: warning
+    update_process_title: 'on'
     # Commits wait this long for a synchronous standby that has died.
     wal_sender_timeout: 10s
     wal_receiver_timeout: 10s

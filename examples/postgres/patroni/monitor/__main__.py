@@ -10,6 +10,7 @@ import pgbackrest
 import startup
 from archiver import Archiver
 from catchup import CatchUp
+from commits import CommitGuard
 from handover import Handover
 from instance import Instance, Obstacle, Refusal, log
 from keys import Keys, login_header
@@ -38,7 +39,7 @@ def run(instance: Instance) -> int:
     handover = Handover(instance, keys, disk, postmaster)
     health.serve(instance, database, disk, postmaster)
 
-    patroni = subprocess.Popen(["patroni", os.environ["PATRONICTL_CONFIG_FILE"]])
+    patroni = CommitGuard(database).start(["patroni", os.environ["PATRONICTL_CONFIG_FILE"]])
     for forwarded in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(forwarded, lambda number, _: patroni.send_signal(number))
 
