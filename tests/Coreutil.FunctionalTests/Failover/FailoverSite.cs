@@ -120,6 +120,14 @@ internal sealed class FailoverSite(FaultyNetwork faults) : IAsyncDisposable
         await StartWriterAsync();
     }
 
+    /// <summary>Saves the program of the guide as 0.7.0 has shown it, which logs in as the database's owner.</summary>
+    public async Task SaveProgramOf07Async()
+    {
+        const string Login = "s/^CredentialEnvironmentFile=@DB@-login/CredentialEnvironment=PGPASSWORD=@DB@-password/";
+        await FollowAsync("Connect your program");
+        await Laptop.TypeAsync($@"sed -i '{Login}; s/?sslmode/?user=app\&sslmode/' feeds/*.service");
+    }
+
     public async Task StartWriterAsync()
     {
         await SqlAsync("""

@@ -170,7 +170,11 @@ public sealed class FailoverTests
         await site.First.TypeAsync($"fleetctl data use --empty --app pg {instance}");
         await site.First.TypeAsync("fleetctl data restore --app pg dump");
         await site.SettleAsync();
-        await site.First.TypeAsync("examples/postgres/prepare.sh --rotate pg; echo -n second | fleetctl secret set pg-password");
+        await site.First.TypeAsync("""
+            examples/postgres/prepare.sh --rotate pg
+            examples/postgres/new-login.sh pg
+            echo -n second | fleetctl secret set pg-password
+            """);
         await site.SettleAsync();
         await site.First.TypeAsync("fleetctl run --app pg dump && fleetctl data backup --app pg dump");
 

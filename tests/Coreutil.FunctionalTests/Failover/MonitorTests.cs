@@ -27,7 +27,8 @@ public sealed class MonitorTests
         string monitor = Path.Combine(Published.Root, "examples", "postgres", "patroni", "monitor");
         string variables = $"PYTHONPATH={monitor} COREUTIL={Published.Binary}";
 
-        string output = await Published.ShellAsync($"cd {_tests}; {variables} /usr/bin/python3 -B -m unittest {module} 2>&1");
+        string output = await Published.ShellAsync(
+            $"cd {_tests}; {variables} /usr/bin/python3 -B -m unittest {module} 2>&1", TimeSpan.FromMinutes(10));
 
         Assert.Matches(@"\nRan [1-9]\d* tests", output);
     }

@@ -17,7 +17,8 @@ public sealed class RecipeUpdateTests
         await site.Laptop.TypeAsync($"{SiteLaptop.UnpackRecipes}; examples/postgres/prepare.sh pg | grep 'apt install pgbackrest'");
         await site.Laptop.TakeRecipesOfAsync("0.6.0");
         await site.Laptop.TypeAsync($"cp examples/postgres/postgres.values old.values; {DeployOld}");
-        await site.FollowAsync("Connect your program", "Keep the address");
+        await site.SaveProgramOf07Async();
+        await site.FollowAsync("Keep the address");
         await site.StartWriterAsync();
         await site.Laptop.TypeAsync("fleetctl exec --app pg db patronictl edit-config --force -q -p wal_keep_size=512MB -p work_mem=9MB");
 
@@ -32,6 +33,28 @@ public sealed class RecipeUpdateTests
         await ChangeSettingsAsync(site);
         await site.AwaitArchiveAsync();
         await AddDatabasesAsync(site);
+        await site.AssertNoRowIsLostAsync();
+    }
+
+    [Fact]
+    public async Task A_site_of_0_7_takes_the_new_recipe_and_then_new_passwords_without_a_failed_visit()
+    {
+        SkipUnlessSoaking("postgres");
+        await using var site = await CreateAsync();
+        await site.FormClusterAsync();
+        await site.Laptop.TakeRecipesOfAsync("0.7.0");
+        await site.Laptop.TypeAsync($"examples/postgres/prepare.sh pg; cp examples/postgres/postgres.values old.values; {DeployOld}");
+        await site.SaveProgramOf07Async();
+        await site.FollowAsync("Keep the address");
+        await site.StartWriterAsync();
+
+        double begun = Now;
+        await site.Laptop.TypeAsync($"rm -r examples; {SiteLaptop.UnpackRecipes}; {DeployOld}");
+        Report($"from the recipe of 0.7.0: {await site.MeasurePauseAsync(begun):0.0} s");
+        await site.SettleAsync();
+        await site.AwaitArchiveAsync();
+
+        await ChangePasswordsAsync(site);
         await site.AssertNoRowIsLostAsync();
     }
 
@@ -72,6 +95,24 @@ public sealed class RecipeUpdateTests
 
     private static Task<string[]> OnMembersAsync(FailoverSite site, string command) =>
         Task.WhenAll(site.Members.Select(number => site[number].ShellAsync(command)));
+
+    /// <summary>Miniflux keeps no idle connection here, so each visit logs in.</summary>
+    private static async Task ChangePasswordsAsync(FailoverSite site)
+    {
+        const string Logins = "SELECT count(*) FILTER (WHERE rolcanlogin), count(*) FROM pg_roles WHERE rolname ~ '^app_'";
+        double begun = Now;
+        await site.FollowAsync("Connect your program");
+        await site.Laptop.TypeAsync("""
+            examples/postgres/new-login.sh pg
+            sed -i '/^DynamicUser/a Environment=DATABASE_MIN_CONNS=0' feeds/web@.service
+            fleetctl deploy --app feeds --set DB=pg --set DB_PORT=5433 --set HOST=feeds.example.com feeds
+            echo second | fleetctl secret set pg-password
+            examples/postgres/new-login.sh pg
+            """);
+        await site.AwaitRowAsync();
+        Assert.Empty(site.ReadFailedVisits(begun));
+        Assert.Equal("1|2", await site.SqlAsync(Logins));
+    }
 
     private static async Task ChangeSettingsAsync(FailoverSite site)
     {

@@ -11,7 +11,7 @@ public sealed class SingleDatabaseTests
         SkipUnlessSoaking();
         await using var site = await CreateAsync();
         await site.FormClusterAsync();
-        await site.FollowAsync("Connect your program");
+        await site.SaveProgramOf07Async();
         await site.First.TypeAsync("""
             mkdir pg && sed '/X-Fleet/a Backup=vault' examples/shop/db.service >pg/db.service
             echo 'host all all samenet trust' >pg/pg_hba.conf
