@@ -14,7 +14,7 @@ def parameters(**values):
 
 class SettingsTest(InstanceTest):
     def deploy(self, wanted):
-        return settings.apply(self.instance, self.keys, wanted)
+        return settings.share(self.instance, self.keys, wanted)
 
     def edit(self, change):
         config = json.loads(self.keys.get("pg/config"))

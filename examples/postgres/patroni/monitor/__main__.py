@@ -3,6 +3,7 @@ import contextlib
 import os
 import signal
 import subprocess
+import threading
 
 import backlog
 import health
@@ -15,6 +16,7 @@ from handover import Handover
 from instance import Instance, Obstacle, Refusal, log
 from keys import Keys, login_header
 from loops import repeat
+from output import Output
 from overrides import Overrides
 from probes import Probe, greet_postmaster, write_to_disk
 from sql import LocalDatabase
@@ -39,7 +41,9 @@ def run(instance: Instance) -> int:
     handover = Handover(instance, keys, disk, postmaster)
     health.serve(instance, database, disk, postmaster)
 
-    patroni = CommitGuard(database).start(["patroni", os.environ["PATRONICTL_CONFIG_FILE"]])
+    patroni = CommitGuard(database).start(["patroni", os.environ["PATRONICTL_CONFIG_FILE"]], stderr=subprocess.PIPE)
+    relay = threading.Thread(target=Output().relay, args=[patroni.stderr], name="log", daemon=True)
+    relay.start()
     for forwarded in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(forwarded, lambda number, _: patroni.send_signal(number))
 
@@ -65,6 +69,9 @@ def run(instance: Instance) -> int:
             return 1
         with contextlib.suppress(subprocess.TimeoutExpired):
             patroni.wait(timeout=1)
+
+    # Patroni's last lines have the reason of its end.
+    relay.join(timeout=1)
     return 0 if patroni.returncode == 0 else 1
 
 

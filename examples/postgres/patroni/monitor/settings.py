@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+import sizing
 from instance import Instance, log
 from keys import Keys
 
@@ -32,7 +33,7 @@ def merge(recorded: Settings, wanted: Settings, current: Settings, path: str = "
         elif present == old:
             merged[name] = new
         elif new not in (old, present):
-            log(f"{path}{name} stays {json.dumps(present)}, as set with patronictl, although patroni.yml has {json.dumps(new)}.")
+            log(f"{path}{name} stays {json.dumps(present)}, as set with patronictl, although the recipe has {json.dumps(new)}.")
     return {name: value for name, value in merged.items() if value is not None}
 
 
@@ -45,7 +46,13 @@ def read_cached(data: Path) -> Settings:
 
 
 def apply(instance: Instance, keys: Keys, wanted: Settings) -> Settings:
-    """Returns the settings that hold now. An interruption before the record does no harm, because the next start finds no difference."""
+    """Returns the settings that hold now."""
+    parameters = {"max_connections": sizing.choose_connections(keys, sizing.find_share())} | parameters_of(wanted)
+    return share(instance, keys, wanted | {"postgresql": (wanted.get("postgresql") or {}) | {"parameters": parameters}})
+
+
+def share(instance: Instance, keys: Keys, wanted: Settings) -> Settings:
+    """An interruption before the record does no harm, because the next start finds no difference."""
     key = f"{instance.app}/config"
     while True:
         record = keys.get("settings")
