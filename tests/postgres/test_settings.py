@@ -70,6 +70,12 @@ class SettingsTest(InstanceTest):
 
 
 class StartTest(InstanceTest):
+    def test_a_primary_whose_etcd_hangs_tells_the_standbys_before_its_lease_ends(self):
+        """After a renewal, Patroni writes its position and its member's key, watches for a round, and reads the cluster. See its ha.py."""
+        shared = startup.read_config(self.instance)["bootstrap"]["dcs"]
+        call_of_standbys = 2
+        self.assertLess(3 * shared["retry_timeout"] + shared["loop_wait"] + call_of_standbys, shared["ttl"])
+
     def test_only_an_unfinished_copy_is_removed(self):
         for files, stays in (["PG_VERSION"], True), (["backup_label", "global/pg_control"], True), (["backup_label"], False):
             self.setUp()

@@ -6,10 +6,11 @@ etcd:
 bootstrap:
   # All instances share these settings. A deployment applies your changes, except to one that 'patronictl edit-config' has changed.
   dcs:
-    # A standby replaces a lost primary after ttl seconds, which must be at least loop_wait + 2 * retry_timeout.
+    # A standby replaces a lost primary after ttl seconds. If the primary's etcd hangs, loop_wait + 3 * retry_timeout pass until it tells
+    # the standbys that it is alive, so keep that sum well below ttl.
     ttl: 20
     loop_wait: 2
-    retry_timeout: 9
+    retry_timeout: 5
     # PostgreSQL acknowledges a commit only when a standby has it, and only that standby may take over.
     synchronous_mode: true
     synchronous_mode_strict: true
