@@ -24,3 +24,23 @@ class SettingsTest(MembersTest):
         self.assertIn("no action", self.primary.read_log())
         self.assertNotRegex(self.primary.read_log(), "no action.*\n.*no action")
         self.assertNotRegex(self.primary.read_log(), f"quick|{4711 * 4711}")
+
+
+class ReturnTest(MembersTest):
+    def test_a_standby_whose_slot_is_lost_says_why_it_cannot_stream_and_returns(self):
+        with self.edit_recipe() as config:
+            config["bootstrap"]["dcs"]["postgresql"]["parameters"]["wal_keep_size"] = "16MB"
+            config["postgresql"]["parameters"]["max_slot_wal_keep_size"] = "64MB"
+        self.start_members()
+        standby = self.find_standby("async")
+
+        # Patroni keeps the slot as long as the instance runs.
+        with standby.pause_postgresql():
+            for _ in range(9):
+                self.primary.query("SELECT pg_logical_emit_message(true, 'test', ''); SELECT pg_switch_wal()")
+            self.primary.query("CHECKPOINT")
+            until(lambda: f'slot "{standby.name}"' in self.primary.read_log().partition("invalidating")[2])
+        until(lambda: "has already been removed" in standby.ask_health(), seconds=50, pause=1)
+        self.await_standbys(seconds=150)
+        self.assertIn("copies the primary anew", standby.read_log())
+        until(lambda: standby.ask_health() == "Healthy.\n", pause=1)

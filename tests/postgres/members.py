@@ -7,8 +7,10 @@ import socket
 import subprocess
 import tempfile
 import unittest
+from http.client import HTTPConnection
 from pathlib import Path
 
+import psutil
 import psycopg2
 import yaml
 
@@ -55,16 +57,27 @@ class Member:
             command = ["/usr/bin/python3", variables["FETCH_DIRECTORY"] / "monitor"]
             self._process = subprocess.Popen(command, env=variables, user=USER, cwd="/", stdout=log, stderr=log, start_new_session=True)
 
-    def stop(self):
-        self._process.terminate()
-        self._process.wait(timeout=60)
-
     def kill(self):
         """Like systemd, it ends all processes of the instance. Each of PostgreSQL's has a session of its own."""
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
         kill_server(self.state / "data")
+
+    @contextlib.contextmanager
+    def pause_postgresql(self):
+        """The standby's receiver ends, and its postmaster can start no other one."""
+        [(receiver,)] = self.query("SELECT pid FROM pg_stat_wal_receiver")
+        postmaster = psutil.Process(receiver).parent()
+        postmaster.suspend()
+        os.kill(receiver, signal.SIGTERM)
+        yield
+        postmaster.resume()
+
+    def ask_health(self):
+        with contextlib.closing(HTTPConnection("127.0.0.1", int(self.variables["API_PORT"]), timeout=30)) as connection:
+            connection.request("GET", "/health")
+            return connection.getresponse().read().decode()
 
     def read_log(self):
         return self._log.read_text()

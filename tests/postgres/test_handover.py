@@ -5,6 +5,7 @@ import health
 import probes
 from fakes import InstanceTest
 from handover import Handover
+from output import Output
 from overrides import Overrides
 from probes import PATIENCE_TICKS, Probe
 
@@ -72,8 +73,15 @@ class HealthTest(InstanceTest):
             ("streaming", stalled, working, False), ("primary", stalled, working, True), ("primary", working, stalled, False),
         ]
         for role, disk, postmaster, is_healthy in cases:
-            trouble = health.find_trouble(self.instance, mock.Mock(find_role=lambda: role), disk(), postmaster())
+            trouble = health.find_trouble(self.instance, mock.Mock(find_role=lambda: role), disk(), postmaster(), Output())
             self.assertEqual(is_healthy, trouble is None, (role, disk, postmaster))
+
+    def test_a_standby_that_does_not_stream_gives_the_reason_of_postgresql(self):
+        reason = 'could not start WAL streaming: ERROR:  can no longer access replication slot "db1"'
+        output = Output()
+        output.relay([f"10:00 UTC [7] FATAL:  {text}\n".encode() for text in (reason, "the database system is starting up")])
+        trouble = health.find_trouble(self.instance, mock.Mock(find_role=lambda: "standby"), working(), working(), output)
+        self.assertEqual(f"this standby does not stream from a primary, and PostgreSQL's last error was: {reason}", trouble)
 
     def test_a_full_disk_makes_transactions_read_only_until_it_has_room(self):
         self.write("postgresql.base.conf", "work_mem = 1MB")

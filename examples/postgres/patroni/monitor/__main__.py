@@ -8,6 +8,7 @@ import threading
 import backlog
 import health
 import pgbackrest
+import slots
 import startup
 from archiver import Archiver
 from catchup import CatchUp
@@ -39,10 +40,11 @@ def run(instance: Instance) -> int:
     disk = Probe(f"the disk of {instance.state}", lambda: write_to_disk(instance))
     postmaster = Probe("the postmaster", lambda: greet_postmaster(instance.runtime / f".s.PGSQL.{instance.port}"))
     handover = Handover(instance, keys, disk, postmaster)
-    health.serve(instance, database, disk, postmaster)
+    output = Output()
+    health.serve(instance, database, disk, postmaster, output)
 
     patroni = CommitGuard(database).start(["patroni", os.environ["PATRONICTL_CONFIG_FILE"]], stderr=subprocess.PIPE)
-    relay = threading.Thread(target=Output().relay, args=[patroni.stderr], name="log", daemon=True)
+    relay = threading.Thread(target=output.relay, args=[patroni.stderr], name="log", daemon=True)
     relay.start()
     for forwarded in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(forwarded, lambda number, _: patroni.send_signal(number))
@@ -52,6 +54,7 @@ def run(instance: Instance) -> int:
     repeat("The settings for this machine", 1, overrides.follow_disk)
     repeat("The view of the cluster", 2, handover.refresh)
     repeat("The catch-up", 2, CatchUp(instance, database, lambda: handover.cluster).look)
+    repeat("The replication slots", 5, lambda: slots.renew_lost(database))
     repeat("The queue of the archive", 1, lambda: backlog.limit(instance))
     repeat("The archive", 2, Archiver(instance, keys, database, programs, lack).look)
 

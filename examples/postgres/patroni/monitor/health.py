@@ -7,18 +7,20 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from instance import Instance, Obstacle, log
 from keys import direct
+from output import Output
 from probes import Probe
 from sql import LocalDatabase
 
 
-def find_trouble(instance: Instance, database: LocalDatabase, disk: Probe, postmaster: Probe) -> str | None:
+def find_trouble(instance: Instance, database: LocalDatabase, disk: Probe, postmaster: Probe, output: Output) -> str | None:
     if trouble := postmaster.find_trouble():
         return trouble
     role = database.find_role()
     if role is None:
         return "PostgreSQL takes no connections"
     if role == "standby":
-        return "this standby does not stream from a primary"
+        reason = f", and PostgreSQL's last error was: {output.stream_error}" if output.stream_error else ""
+        return f"this standby does not stream from a primary{reason}"
 
     # A primary with a bad disk keeps its clients while it has the role, because it can still answer reads.
     if role == "streaming" and (trouble := disk.find_trouble()):
@@ -32,7 +34,7 @@ def find_trouble(instance: Instance, database: LocalDatabase, disk: Probe, postm
     return None
 
 
-def serve(instance: Instance, database: LocalDatabase, disk: Probe, postmaster: Probe) -> None:
+def serve(instance: Instance, database: LocalDatabase, disk: Probe, postmaster: Probe, output: Output) -> None:
     """Patroni has the same port on the machine's address, so the check needs no port of its own, and no other host reaches it."""
     turn = threading.Lock()
     last_answer = ""
@@ -45,7 +47,7 @@ def serve(instance: Instance, database: LocalDatabase, disk: Probe, postmaster: 
             if not turn.acquire(timeout=10):
                 return
             try:
-                trouble = find_trouble(instance, database, disk, postmaster)
+                trouble = find_trouble(instance, database, disk, postmaster, output)
                 answer = "Healthy." if trouble is None else f"Not healthy: {trouble}."
                 if answer != last_answer:
                     log(answer)
