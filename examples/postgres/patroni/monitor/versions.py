@@ -1,12 +1,24 @@
 """Chooses the major version of PostgreSQL, which must be the same on all instances."""
 import os
+import re
 import subprocess
 from pathlib import Path
 
+import pgbackrest
 from instance import Instance, Obstacle, Refusal
 from keys import Keys
 
 INSTALLED = Path("/usr/lib/postgresql")
+
+# The first releases of Patroni and pgBackRest that know each version, by their release notes. The recipe needs Patroni 3 for its failsafe
+# mode, pgBackRest 2.39 for its bundles, and PostgreSQL 13 to limit the slots.
+FIRST_RELEASES = {
+    13: ("3.0.0", "2.39"),
+    16: ("3.0.3", "2.46"),
+    17: ("3.3.3", "2.53.1"),
+    18: ("4.0.7", "2.55"),
+    19: ("4.1.6", "2.59.2"),
+}
 
 
 def choose(instance: Instance, keys: Keys) -> str:
@@ -16,13 +28,35 @@ def choose(instance: Instance, keys: Keys) -> str:
         keys.put("version", version)
         return version
     if os.environ["VERSION"] != "auto":
-        return os.environ["VERSION"]
+        return check_tools(os.environ["VERSION"])
+    if keys.get("version") is None:
+        keys.swap("version", None, check_tools(find_newest()))
+    return check_tools(keys.get("version") or find_newest())
+
+
+def find_newest() -> str:
     installed = [path.parts[-3] for path in INSTALLED.glob("*/bin/postgres")]
     if not installed:
         raise Obstacle("PostgreSQL is missing: install postgresql")
-    newest = max(installed, key=float)
-    keys.swap("version", None, newest)
-    return keys.get("version") or newest
+    return max(installed, key=float)
+
+
+def check_tools(version: str) -> str:
+    """Only an instance without data is checked, so that no database stays down for this after a reboot."""
+    known = [releases for major, releases in FIRST_RELEASES.items() if (major,) <= parse(version)]
+    if not known:
+        raise Refusal(f"the recipe needs PostgreSQL {min(FIRST_RELEASES)} or later, and not {version}: install that, and correct VERSION")
+    needs = {"patroni": known[-1][0]} | ({} if pgbackrest.find_lack() else {"pgbackrest": known[-1][1]})
+    for program, first in needs.items():
+        present = subprocess.check_output([program, "--version" if program == "patroni" else "version"], text=True).split()[-1]
+        if parse(present) < parse(first):
+            raise Refusal(f"PostgreSQL {version} needs {program} {first} or later, but this machine has {present}: "
+                          f"upgrade {program} on each member, or set an earlier VERSION")
+    return version
+
+
+def parse(version: str) -> tuple[int, ...]:
+    return tuple(int(number) for number in re.findall(r"\d+", version))
 
 
 def accept(version: str) -> str:
