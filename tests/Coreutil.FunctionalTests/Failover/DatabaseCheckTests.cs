@@ -1,3 +1,4 @@
+using Coreutil.FunctionalTests.Backups;
 using Coreutil.FunctionalTests.Faults;
 using static Coreutil.FunctionalTests.Failover.FailoverSite;
 
@@ -37,6 +38,25 @@ public sealed class DatabaseCheckTests
         Report($"a stopped postmaster loses its role after {seconds:0.0} s, and writes pause for {pause:0.0} s");
         await site.SettleAsync();
         return seconds;
+    }
+
+    /// <summary>A client on the machine of a cut-off primary cancels its commit, which the failover then undoes.</summary>
+    internal static async Task CancelCommitAsync(FailoverSite site)
+    {
+        await site.SqlAsync("CREATE TABLE cancelled (note text)");
+        int primary = await site.FindAsync("primary");
+        var mend = await site.Faults[primary].CutPrivateLinkAsync();
+        string answer = await site[primary].TypeAsync("""
+            export PGOPTIONS=--client-min-messages=error
+            timeout --foreground -s INT 2 psql -h /run/pg-db -p 5433 app postgres -c "INSERT INTO cancelled VALUES ('row')" || true
+            """);
+        await site.AwaitRowAsync();
+        await mend();
+        await site.SettleAsync();
+
+        Assert.Contains("Cancel request sent", answer, StringComparison.Ordinal);
+        Assert.DoesNotContain("INSERT 0 1", answer, StringComparison.Ordinal);
+        Assert.Empty(await site.SqlAsync("TABLE cancelled"));
     }
 
     private static async Task StopMonitorAsync(FailoverSite site)

@@ -53,8 +53,10 @@ public sealed class RecipeUpdateTests
         Report($"from the recipe of 0.7.0: {await site.MeasurePauseAsync(begun):0.0} s");
         await site.SettleAsync();
         await site.AwaitArchiveAsync();
+        Assert.Equal("1s", await site.SqlAsync("SELECT setting FROM pg_file_settings WHERE name = 'log_min_duration_statement'"));
 
         await ChangePasswordsAsync(site);
+        await DatabaseCheckTests.CancelCommitAsync(site);
         await site.AssertNoRowIsLostAsync();
     }
 
