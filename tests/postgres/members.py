@@ -122,7 +122,7 @@ class MembersTest(unittest.TestCase):
         self.await_standbys()
 
     def await_standbys(self, seconds=90):
-        states = "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' ORDER BY 1"
+        states = "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' AND application_name LIKE 'db_' ORDER BY 1"
         try:
             until(lambda: self.primary.query(states) == [("async",), ("sync",)], seconds, pause=0.5)
         except AssertionError:
