@@ -29,8 +29,11 @@ def find_share(root: Path = Path("/")) -> int:
 
 
 def read_limit(file: Path) -> list[int]:
-    text = file.read_text().strip() if file.exists() else ""
-    return [int(text)] if text.isdigit() else []
+    """A limit that cannot be read must not keep the database from starting. Without one, the file has a word."""
+    try:
+        return [int(file.read_text())]
+    except (OSError, ValueError):
+        return []
 
 
 def choose_memory(share: int) -> dict[str, str]:
