@@ -102,6 +102,10 @@ class CancelledCommitTest(ServerTest):
         self.assertIsInstance(result.exception(timeout=30), psycopg2.OperationalError)
         self.monitor.wait(timeout=30)
 
+    def test_a_commit_whose_locks_keep_the_monitor_from_asking_ends_without_an_answer(self):
+        result = self.commit("ALTER VIEW pg_stat_replication SET (security_barrier = off)", setting="SET allow_system_table_mods = on")
+        self.assertIsInstance(result.exception(timeout=15), psycopg2.OperationalError)
+
     def test_the_death_of_the_monitor_ends_no_wait(self):
         result = self.commit()
         try:

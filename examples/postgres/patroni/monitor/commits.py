@@ -55,6 +55,6 @@ class CommitGuard:
             while self._database.query(IS_SAFE.format(position=position)) != [(True,)]:
                 time.sleep(0.05)
         except psycopg2.Error:
-            # PostgreSQL stops, and waits for this process. Its client must get no answer.
+            # PostgreSQL stops, or the commit's locks block the question. So the process must go on, but its client gets no answer.
             self._interception.disconnect(write)
         self._interception.resume(write)

@@ -23,6 +23,9 @@ class LocalDatabase:
         with self._lock:
             if self._connection is None or self._connection.closed:
                 self._connection = connect_locally(str(self._instance.runtime), self._instance.port)
+
+                # A commit that waits for the monitor can hold the lock of a catalog.
+                fetch(self._connection, "SET lock_timeout = '3s'")
             return fetch(self._connection, statement)
 
     def find_role(self) -> str | None:
