@@ -11,7 +11,7 @@ class SettingsTest(MembersTest):
         self.start_members()
         expected = sizing.choose_memory(sizing.find_share())
         rules = [f"pg_size_bytes(current_setting('{name}')) = pg_size_bytes('{size}')" for name, size in expected.items()]
-        for member in self.members[1:]:
+        for member in self.members:
             until(lambda: member.query(f"SELECT WHERE {' AND '.join(rules)}"))
 
         self.primary.query("SELECT 'quick'")

@@ -76,6 +76,17 @@ class StartTest(InstanceTest):
         call_of_standbys = 2
         self.assertLess(3 * shared["retry_timeout"] + shared["loop_wait"] + call_of_standbys, shared["ttl"])
 
+    def test_only_a_first_start_gets_the_buffers_from_patroni_unless_the_user_has_set_them(self):
+        def find_buffers(config, shared):
+            startup.add_buffers(self.instance, config, shared)
+            return settings.parameters_of(config).get("shared_buffers")
+
+        self.assertRegex(find_buffers(parameters(), {}), r"^\d+MB$")
+        self.assertEqual("1GB", find_buffers(parameters(shared_buffers="1GB"), {}))
+        self.assertIsNone(find_buffers(parameters(), parameters(shared_buffers="1GB")))
+        self.write("global/pg_control")
+        self.assertIsNone(find_buffers(parameters(), {}))
+
     def test_only_an_unfinished_copy_is_removed(self):
         for files, stays in (["PG_VERSION"], True), (["backup_label", "global/pg_control"], True), (["backup_label"], False):
             self.setUp()

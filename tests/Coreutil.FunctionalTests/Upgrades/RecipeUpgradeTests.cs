@@ -44,7 +44,8 @@ public sealed class RecipeUpgradeTests
             examples/postgres/prepare.sh pg
             fleetctl deploy --strict --app pg --set-file examples/postgres/postgres.values examples/postgres
             """);
-        await site.FollowAsync("Connect your program", "Keep the address");
+        await site.SaveProgramOf07Async();
+        await site.FollowAsync("Keep the address");
         await AddressHookTests.StartProviderAsync(site);
         await AddressHookTests.SetTokenAsync(site, "floating", "right");
         await site.Laptop.TypeAsync("fleetctl deploy --strict --app floating examples/address/hook");

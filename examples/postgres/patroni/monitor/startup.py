@@ -9,6 +9,7 @@ import yaml
 import pgbackrest
 import recovery
 import settings
+import sizing
 import switch
 import versions
 from instance import Instance, Refusal, log
@@ -43,6 +44,7 @@ def try_to_prepare(instance: Instance, keys: Keys, archives: bool) -> Path:
         pgbackrest.write_config(instance.recipe, instance.app, instance.runtime / "pgbackrest.conf")
     config["postgresql"]["bin_dir"] = str(programs)
     add_archive(instance, config, shared, archives)
+    add_buffers(instance, config, shared)
     Path(os.environ["PATRONICTL_CONFIG_FILE"]).write_text(yaml.safe_dump(config))
     return programs
 
@@ -70,3 +72,9 @@ def add_archive(instance: Instance, config: Settings, shared: Settings, archives
         local["parameters"]["archive_mode"] = "on"
     if not present & {"recovery_conf", "restore_command"}:
         local["recovery_conf"] = {"restore_command": f"{instance.recipe}/fetch-log %f %p"}
+
+
+def add_buffers(instance: Instance, config: Settings, shared: Settings) -> None:
+    """The files of initdb do not include the settings of overrides.py yet, and only a start reads this one."""
+    if not instance.has_data and "shared_buffers" not in settings.parameters_of(shared):
+        config["postgresql"]["parameters"].setdefault("shared_buffers", sizing.choose_memory(sizing.find_share())["shared_buffers"])
