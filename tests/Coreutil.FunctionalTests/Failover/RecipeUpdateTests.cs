@@ -119,9 +119,9 @@ public sealed class RecipeUpdateTests
     private static async Task ChangeSettingsAsync(FailoverSite site)
     {
         const string Show = "SHOW wal_keep_size; SHOW work_mem; SHOW max_connections";
-        const string Edit = @"s/^\( *\)wal_keep_size: 1GB/\1wal_keep_size: 2GB\n\1max_connections: 120/";
+        const string Edit = @"s/^\( *\)wal_keep_size: 1GB/\1wal_keep_size: 2GB\n\1max_connections: 520/";
         await site.Laptop.TypeAsync($"sed -i '{Edit}' examples/postgres/patroni/patroni.yml; {DeployOld}");
-        Assert.Equal("512MB\n9MB\n120", await site.SqlAsync(Show));
+        Assert.Equal("512MB\n9MB\n520", await site.SqlAsync(Show));
         await site.Laptop.TypeAsync("fleetctl exec --app pg db patronictl show-config | grep 'primary_start_timeout: 15'");
     }
 
