@@ -24,7 +24,8 @@ ln -sfn /usr/lib/coreutil/needrestart.conf "$usr/../etc/needrestart/conf.d/coreu
 for page in man/*.[1-8]; do install -D -m 644 -t "$usr/share/man/man${page##*.}" "$page"; done
 install -D -m 644 -t "$usr/share/doc/coreutil" LICENSE THIRD-PARTY-NOTICES README.md CHANGELOG.md SECURITY.md
 find docs -type f -exec install -D -m 644 {} "$usr/share/doc/coreutil/{}" \;
-find examples/{address,postgres*,redis,store} \( -name __pycache__ -o -name node_modules \) -prune -o -type f -print | while IFS= read -r file; do
+leftovers=(-name __pycache__ -o -name node_modules)
+find examples/{address,postgres*,redis,store} \( "${leftovers[@]}" \) -prune -o -type f -print | while IFS= read -r file; do
   if [ -x "$file" ]; then mode=755; else mode=644; fi
   install -D -m "$mode" "$file" "$usr/share/doc/coreutil/$file"
 done

@@ -12,7 +12,7 @@ internal static class NewerFileList
     private const string Name = "newer-files";
     private const int MostNamed = 5;
 
-    /// <summary>Writes all their paths into a file beside the data. The result has a warning with the first ones, if there are any.</summary>
+    /// <summary>Lists them in a file beside the data. The result has a warning with the first ones, if there are any.</summary>
     public static async Task<DataResult> WriteAsync(string[] paths, DateTimeOffset since, FileTools files)
     {
         var newer = new List<string>();
