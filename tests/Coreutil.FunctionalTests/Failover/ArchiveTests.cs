@@ -127,7 +127,10 @@ public sealed class ArchiveTests
         Assert.DoesNotContain(await site.FindLostRowsAsync("pg"), time => time < first - 0.5 || time > third);
         Assert.Equal("", await site.SqlAsync("SELECT to_regclass('prices')"));
 
+        await site.Laptop.TypeAsync("examples/postgres/new-login.sh pg");
         double undone = await SwitchAsync(site, "--undo pg");
+        await site.AwaitRowAsync();
+        await site.Laptop.TypeAsync("fleetctl restart --app feeds migrate");
         Assert.Equal(undone, await SwitchAsync(site, "--undo pg"));
         Assert.DoesNotContain(await site.FindLostRowsAsync("pg"), time => time > switched && time < third);
         await site.AwaitArchiveAsync();

@@ -135,7 +135,8 @@ def check_room(surveys: list[Survey], size: int) -> None:
 def read_roles(instance: Instance, database: LocalDatabase) -> str:
     """Returns a script that gives a recovered database today's roles and passwords."""
     if database.find_role() is None:
-        log("WARNING: the live database does not answer, so roles of your own get the passwords that they had at that time.")
+        log("WARNING: the live database does not answer, so roles get the passwords that they had at that time. "
+            "If you have run new-login.sh since, run it again afterwards.")
         return ""
     dump = ["pg_dumpall", "--roles-only", f"--host={instance.runtime}", f"--port={instance.port}", "--username=postgres"]
     script = subprocess.check_output(dump, text=True)
