@@ -95,6 +95,11 @@ class LoadTest(unittest.TestCase):
                 [_, kept] = self.list_databases()
                 self.assertEqual("7", self.postgres.sql("TABLE rehearsal", kept))
 
+    def test_a_setting_of_the_dumped_database_is_named(self):
+        for name in "custom", "tar", "clean":
+            self.setUp()
+            self.assertIn("Left out: ALTER DATABASE source SET work_mem", self.load(self.dumps[name]))
+
     def test_a_dump_from_a_terminal_loads(self):
         self.load(self.dumps["plain"].replace(b"\n", b"\r\n"))
         self.assertEqual("1", self.postgres.sql("SELECT count(*) FROM lines WHERE text = 'it''s'", "app", "app"))
