@@ -75,6 +75,9 @@ internal sealed record MemberGround(IKeysApi Keys, IUnitManager Manager, Machine
     /// <summary>False in a simulation, because a proxy is a real process.</summary>
     public bool HasProxies { get; init; }
 
+    /// <summary>Keeps the files of <c>Siblings=</c> out of the cache, whose cleaning needs a thread that a simulation lacks.</summary>
+    public string? SiblingsDirectory { get; init; }
+
     /// <summary>Null in a simulation.</summary>
     public MachineEngine? Engine { get; init; }
 
@@ -246,7 +249,7 @@ internal sealed class FleetMember
         {
             Data = _dataKeeper,
             Previews = _previews,
-            Siblings = new(Path.GetFullPath(Path.Combine(config.FetchDirectory, "siblings", LocalId))),
+            Siblings = new(ground.SiblingsDirectory ?? Path.GetFullPath(Path.Combine(config.FetchDirectory, "siblings", LocalId))),
             Guards = _dataKeeper?.Guard.Starts is { } starts ? new(starts, ground.Manager, Units) : null,
         };
         _publisher = new(

@@ -165,6 +165,7 @@ internal sealed class SimulatedMachine
                 LacksQuorumAsync = _ => Task.FromResult(Link.SeesOutage),
                 SecretKeys = Key is null ? null : new(Key),
                 Fetch = Downloads.ProvideAsync,
+                SiblingsDirectory = Path.Combine(StateDirectory, "siblings"),
                 Witness = new FullPass(),
                 DataWorker = Vault?.WorkerOn(Id),
             });
