@@ -28,6 +28,7 @@ public static class AdmissionRules
         (new LostPasswordRule(), ErrorCode.PasswordLost),
         (new PasswordBypassRule(), ErrorCode.PasswordLost),
         (new ConnectRule(), ErrorCode.ServiceMissing),
+        (new ReusedPortRule(), ErrorCode.AddressInUse),
         (new SwitchedDataRule(), ErrorCode.DataLeftBehind),
         (new StagingRule(), ErrorCode.OtherApp),
         (new PreviewSharingRule(), ErrorCode.SharedWithPreview),

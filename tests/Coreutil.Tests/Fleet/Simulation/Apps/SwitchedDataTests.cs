@@ -31,6 +31,10 @@ public sealed class SwitchedDataTests : IDisposable
         Assert.Equal(2, _fleet.RunsOf("a-web").Length);
     }
 
+    [Fact]
+    public void The_port_of_the_running_unit_is_refused_for_another_service() =>
+        _fleet.Expect(1, $"deploy --app a {_fleet.Folder(Web("rescue:15432"))}").Says("needs a port that leads to pg");
+
     [Theory]
     [InlineData("pg:15433")]
     [InlineData("pg:15432 rescue:15433")]
