@@ -115,7 +115,8 @@ internal sealed class SecretCheck(IRegistry registry, SecretKeys? key, TimeProvi
         catch (InvalidDataException invalid)
         {
             string reason = $"{use.Reader} could not use this value of {use.Secret}: {invalid.Message}";
-            return new($"{reason} ({Hint.Of("secret set", use.Secret, "FILE")} sets another)") { Code = ErrorCode.SecretInvalid };
+            string advice = use.Advice ?? $"{Hint.Of("secret set", use.Secret, "FILE")} sets another";
+            return new($"{reason} ({advice})") { Code = ErrorCode.SecretInvalid };
         }
     }
 }

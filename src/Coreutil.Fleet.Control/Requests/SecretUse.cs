@@ -20,6 +20,9 @@ internal sealed record SecretUse(string Secret, string Reader, Func<byte[], stri
     /// <summary>A stricter test for a value that is being set, or null.</summary>
     public Func<byte[], string?>? CheckNew { get; init; }
 
+    /// <summary>Takes the place of the advice to set another value, or null.</summary>
+    public string? Advice { get; init; }
+
     /// <summary>Returns the uses by the cluster itself, and by all its units.</summary>
     public static IEnumerable<SecretUse> Of(RegistrySnapshot snapshot, DateTimeOffset now)
     {
@@ -50,7 +53,9 @@ internal sealed record SecretUse(string Secret, string Reader, Func<byte[], stri
 
         if (settings.Site.ErrorPage is { } page)
         {
-            yield return Parsing(page, $"RouteErrorPage= of {job.Service}", ErrorPage.Parse);
+            // The name may be that of a password, which a page must not replace.
+            var use = Parsing(page, $"RouteErrorPage= of {job.Service}", ErrorPage.Parse);
+            yield return use with { Advice = "keep the page in a secret that nothing else uses" };
         }
 
         // An ingress reads no certificate for an unloaded unit.
