@@ -65,6 +65,11 @@ public static class RestartStages
 
     private static Restart Admit(Restart restart, Job job, ClusterState state)
     {
+        if (state.IsPaused(job))
+        {
+            return Halt(restart, new(ReasonCode.Conflict, $"{job.Name} {MaintenanceText.DescribePause(job.App!)}"));
+        }
+
         var needs = Dependents.NeedsOf(job.Name, name => state.Jobs.GetValueOrDefault(name)?.Requirements.Needs ?? []);
         if (needs.FirstOrDefault(name => state.Jobs.GetValueOrDefault(name) is { IsStopped: true }) is { } stopped)
         {

@@ -1,5 +1,4 @@
 using Coreutil.Fleet.Applications;
-using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Registry;
 
 namespace Coreutil.Fleet.Overview;
@@ -13,7 +12,4 @@ public sealed record ClosedApp(string App, DateTimeOffset Since)
            where app.ClosedSince is not null && !AppRecords.HasEnded(app, snapshot)
            select new ClosedApp(app.Name, app.ClosedSince!.Value),
     ];
-
-    /// <summary>Returns the command that opens the application, in quotes.</summary>
-    public static string HintToOpen(string app) => Hint.ForApp(app, "maintenance", "off");
 }

@@ -57,7 +57,7 @@ public static class PlacementReports
     {
         if (state.IsPaused(job))
         {
-            return $"it pauses for maintenance, until {ClosedApp.HintToOpen(job.App!)}";
+            return $"it {MaintenanceText.DescribePause(job.App!)}";
         }
 
         var board = new Board(state);

@@ -5,6 +5,7 @@ using Coreutil.Core.CommandLine;
 using Coreutil.Core.Terminals;
 using Coreutil.Fleet.Api;
 using Coreutil.Fleet.Jobs;
+using Coreutil.Fleet.Messages;
 using Coreutil.Fleet.Overview;
 using Coreutil.Fleet.Registry.Records;
 using Coreutil.Fleetctl.Lists;
@@ -154,7 +155,8 @@ internal sealed partial class StatusOverview(AppOption app)
         var lines =
             from closed in overview.Maintenance.Take(LongestTable)
             let since = ListCommand.TimeText(closed.Since)
-            select PlainText.Of($"Maintenance: {closed.App} is closed since {since}, until {ClosedApp.HintToOpen(closed.App)}") + "\n";
+            let open = MaintenanceText.HintToOpen(closed.App)
+            select PlainText.Of($"Maintenance: {closed.App} is closed since {since}, until {open}") + "\n";
         return string.Concat(lines) + DescribeRest(overview.Maintenance.Length);
     }
 

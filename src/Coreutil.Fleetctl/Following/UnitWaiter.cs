@@ -221,6 +221,7 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
                 if (state == "launched" && unit is not null)
                 {
                     await RefuseLackOfDataAsync(unit, cancel);
+                    await RefusePausedTimerAsync(name, cancel);
                 }
 
                 told = await ExplainAsync(name, state, told, cancel);
@@ -239,6 +240,16 @@ internal sealed class UnitWaiter(IFleetApi api, AppletContext context)
         if (notices.Any(notice => notice.Unit == name && notice.IsWaiting))
         {
             throw new UnitWaitException($"{name} lacks its data: see {Hint.Of("why", name)}");
+        }
+    }
+
+    private async Task RefusePausedTimerAsync(string name, CancellationToken cancel)
+    {
+        var overview = UnitName.Suffix(name) == "timer" ? await _turns.RunAsync(() => api.ReadOverviewAsync(cancel)) : null;
+        string? app = overview?.Units.FirstOrDefault(unit => unit.Name == name)?.App;
+        if (overview?.Maintenance.FirstOrDefault(one => one.App == app) is { } closed)
+        {
+            throw new UnitWaitException($"{name} {MaintenanceText.DescribePause(closed.App)}, and then starts");
         }
     }
 

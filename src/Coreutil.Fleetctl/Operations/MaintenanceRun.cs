@@ -19,8 +19,8 @@ internal sealed class MaintenanceRun(IFleetApi api, AppletContext context, AppUn
     public async Task CloseAsync(CancellationToken cancel)
     {
         await api.Operations.SetMaintenanceAsync(app.Name, isClosed: true, cancel);
-        string advice = $"The maintenance goes on. Repeat the command to wait again, or end it with {ClosedApp.HintToOpen(app.Name)}.";
-        var watch = new OperationWatch(context, advice);
+        string open = MaintenanceText.HintToOpen(app.Name);
+        var watch = new OperationWatch(context, $"The maintenance goes on. Repeat the command to wait again, or end it with {open}.");
         var overview = await watch.UntilAsync(ReadOverviewAsync, WhyNotClosed, _timeout, cancel);
         await watch.UntilAsync(stop => api.Operations.ListRunsAsync(unit: null, stop), NameRunningTimer, _timeout, cancel);
 

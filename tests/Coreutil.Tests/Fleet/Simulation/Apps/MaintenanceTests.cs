@@ -93,6 +93,17 @@ public sealed class MaintenanceTests : IDisposable
         Assert.Equal(before, Runs);
     }
 
+    [Theory]
+    [InlineData("start")]
+    [InlineData("restart")]
+    public void A_command_for_a_paused_timer_ends_with_the_reason(string verb)
+    {
+        _fleet.Release(Files("v1"));
+        _fleet.Type(Close);
+
+        _fleet.Expect(1, $"{verb} --app a tick.timer").Says("a-tick.timer pauses for maintenance");
+    }
+
     [Fact]
     public void A_later_application_of_the_same_name_begins_open()
     {
