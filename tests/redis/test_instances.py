@@ -153,7 +153,9 @@ class Instances(unittest.TestCase):
         self.fill()
         for one in self.all:
             one.kill()
-        for one in self.all:
+        for one, unsynced in zip(self.all, [b"\0", b"*3\r\n$3\r\nSE" + bytes(3 << 20), b""]):
+            with max(one.state.glob("appendonlydir/*.incr.aof")).open("ab") as log:
+                log.write(unsynced)
             one.start()
 
         self.assertEqual("kept", self.settle().run("GET", "job"))

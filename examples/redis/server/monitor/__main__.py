@@ -9,7 +9,7 @@ from contextlib import suppress
 
 import redis
 
-from . import health, joining, settings
+from . import health, joining, log_files, settings
 from .instance import ADDRESS, FILLED, GROUP, SERVER, sentinel, server
 
 HANDOVER_SECONDS = 10
@@ -23,6 +23,7 @@ def prepare() -> None:
         if primary == ADDRESS:
             joining.mark_filled()
     settings.write()
+    log_files.mend()
 
 
 def maintain() -> None:
