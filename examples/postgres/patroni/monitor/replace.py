@@ -153,7 +153,8 @@ def finish(instance: Instance, keys: Keys) -> None:
     wanted, record = switch.read(instance.app, keys.get_current)
     database = LocalDatabase(instance)
     if wanted in record.leaders or switch.read_system(instance.data) != wanted or database.find_role() != "primary":
-        raise Obstacle("the new primary has not started yet. If its machine is lost, press Ctrl-C, and run recover.sh --undo")
+        raise Obstacle("the new primary has not started yet. "
+                       f"If its machine is lost, press Ctrl-C, and run recover.sh --undo {instance.app}")
 
     # The standbys cannot log in if the password has changed while these files were aside.
     with contextlib.closing(connect_locally(str(instance.runtime), instance.port)) as connection:
